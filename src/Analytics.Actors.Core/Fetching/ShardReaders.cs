@@ -42,7 +42,7 @@ internal sealed class ShardReaders(FetchLimits limits)
         var reader = new ShardReader(shard, limits, requests, nowMs);
         readers.Add(shard.Id, reader);
         foreach (var opening in openings.Values) reader.Open(opening, nowMs);
-        if (nowMs - ends?.AskedMs <= GroupClock.LiveMs) reader.Receive(ends!, nowMs);
+        if (nowMs - ends?.AskedMs <= RecordAge.LiveMs) reader.Receive(ends!, nowMs);
         else requests.NeedsEnds |= shard.Settings.ReportsLogEnds;
     }
 

@@ -33,5 +33,5 @@ internal sealed class BrokerContact
         graceEndMs -= byMs;
     }
 
-    private bool IsLost(long nowMs) => nowMs - LastMs > GroupClock.DeliveryMaxMs;
+    private bool IsLost(long nowMs) => RecordAge.IsHistory(LastMs, nowMs);
 }

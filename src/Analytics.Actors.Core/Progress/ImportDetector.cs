@@ -16,13 +16,13 @@ internal sealed class ImportDetector(PartitionCursors cursors, int clockCount)
 
     /// <summary>True if a record is so much older than a current clock that its timestamp cannot be the time of its arrival.</summary>
     public static bool IsImported(GroupClock clock, long timeMs, long nowMs) =>
-        nowMs - clock.LimitMs < GroupClock.DeliveryMaxMs && clock.At(nowMs) - timeMs > GroupClock.DeliveryMaxMs;
+        nowMs - clock.LimitMs < RecordAge.DeliveryMaxMs && RecordAge.IsHistory(timeMs, clock.At(nowMs));
 
     /// <summary>Notes a record of a partition. An old record belongs to an import if it was written after the takeover.</summary>
     public void Observe(GroupClock clock, InputProgress partition, in OrderKey key, long nowMs)
     {
         if (partition.First is not { } first || key.Offset < first.Next) return;
-        if (first.TimeMs - key.TimeMs > GroupClock.DeliveryMaxMs) receivedMs[clock.Index] = nowMs;
+        if (RecordAge.IsHistory(key.TimeMs, first.TimeMs)) receivedMs[clock.Index] = nowMs;
     }
 
     /// <summary>True while an import writes to the topics of a group or of its devices.</summary>

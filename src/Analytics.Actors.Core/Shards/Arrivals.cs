@@ -102,9 +102,9 @@ internal sealed class Arrivals(
     public void Resume(GroupIntake intake, long nowMs)
     {
         var cause = context.Calls.Cause;
-        while (!turn.IsSpent && intake.Buffered.TryPeek(out var next) && intake.MayRetry(nowMs) && (!next.IsGlobal || stations.IsScanned)
-            && next.Stations.All(residents.IsResident))
+        while (!turn.IsSpent && intake.Buffered.TryPeek(out var next))
         {
+            if (!intake.MayRetry(nowMs) || !HasStations(next)) break;
             if (next.Kind == ArrivalKind.KeyedRecord) keyed.Read(next.Record, next.Incarnation, arrival);
             else arrival.ReadAgain(next);
             FindStations();
@@ -147,7 +147,9 @@ internal sealed class Arrivals(
 
     private void ApplyOrWait(GroupIntake intake, in MergeStep step, Station? ofKey, long nowMs)
     {
-        if (intake.Buffered.Count > 0 || turn.IsSpent || !FindStations(ofKey) || !TryApply(intake, step, nowMs)) Wait(intake, step);
+        var isNext = intake.Buffered.Count == 0 && !turn.IsSpent;
+        var mayApply = isNext && FindStations(ofKey);
+        if (!mayApply || !TryApply(intake, step, nowMs)) Wait(intake, step);
         turn.Step();
     }
 
@@ -169,6 +171,8 @@ internal sealed class Arrivals(
             residents.Load(station);
         }
     }
+
+    private bool HasStations(WaitingRecord record) => (!record.IsGlobal || stations.IsScanned) && record.Stations.All(residents.IsResident);
 
     // Returns false if a required station is not in memory.
     private bool FindStations(Station? ofKey = null)

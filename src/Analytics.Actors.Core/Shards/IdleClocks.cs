@@ -45,7 +45,7 @@ internal sealed class IdleClocks(
         foreach (var topic in topics)
         {
             if (clocks.Groups!.OfSource(topic) is null) return false;
-            if (nowMs - clock.At(nowMs) <= GroupClock.DeliveryMaxMs && !progress.Applied(topic).IsPastGrace(nowMs)) return false;
+            if (!RecordAge.IsHistory(clock.At(nowMs), nowMs) && !progress.Applied(topic).IsPastGrace(nowMs)) return false;
         }
 
         return true;
@@ -74,7 +74,7 @@ internal sealed class IdleClocks(
         var clockMs = clock.At(nowMs);
         if (IsComplete(clock, upstream, nowMs)) return clockMs;
         // End offsets cover neither the rest of an import nor the events that other shards forward.
-        if (nowMs - clockMs > GroupClock.DeliveryMaxMs || backlog.HasForwardedEvents || backlog.HasRefusedMessages) return long.MinValue;
+        if (RecordAge.IsHistory(clockMs, nowMs) || backlog.HasForwardedEvents || backlog.HasRefusedMessages) return long.MinValue;
         foreach (var source in upstream)
         {
             if (ReadUntilMs(source, nowMs) is not { } readMs || readMs < progress.Applied(source).GraceEndMs) return long.MinValue;

@@ -217,7 +217,7 @@ internal sealed class Resharding
     private static long CommonTimeMs(List<GroupClockState> clocks)
     {
         var backlogMs = clocks.Where(clock => clock.BacklogFromMs > 0).Min(clock => (long?)clock.TimeMs) ?? long.MaxValue;
-        return clocks.Where(clock => clock.TimeMs - backlogMs <= GroupClock.DeliveryMaxMs).Max(clock => clock.TimeMs);
+        return clocks.Where(clock => clock.TimeMs - backlogMs <= RecordAge.DeliveryMaxMs).Max(clock => clock.TimeMs);
     }
 
     private StoredShards Finish()

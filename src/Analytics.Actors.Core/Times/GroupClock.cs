@@ -20,12 +20,6 @@ namespace Analytics.Actors.Core.Times;
 /// <param name="index">The position among the clocks of the shard. Clock 0 belongs to no group and always has the node's time.</param>
 internal sealed class GroupClock(int index)
 {
-    /// <summary>A record or a clock that is at most this far behind the node's time is live.</summary>
-    public const long LiveMs = 5_000;
-
-    /// <summary>The default delivery.timeout.ms of Kafka producers. A record that takes longer to arrive belongs to an import.</summary>
-    public const long DeliveryMaxMs = 120_000;
-
     /// <summary>How long the clock runs without contact to the brokers. Then it stops, because a backlog may be building up.</summary>
     public const long LeaseMs = 10_000;
 
@@ -40,7 +34,7 @@ internal sealed class GroupClock(int index)
 
     public ClockPhase State { get; private set; } = index == 0 ? ClockPhase.Live : ClockPhase.Starting;
 
-    /// <summary>True if the clock is more than <see cref="LiveMs"/> behind. Only the group's merge then fires its timers.</summary>
+    /// <summary>True if the clock is more than <see cref="RecordAge.LiveMs"/> behind. Only the group's merge then fires its timers.</summary>
     public bool IsLagging => State is ClockPhase.Starting or ClockPhase.Lagging;
 
     /// <summary>The time that the clock does not pass. It is 0 until a group without a stored time has found its position.</summary>
@@ -77,7 +71,7 @@ internal sealed class GroupClock(int index)
     /// <summary>Returns the key for an event that a device forwards now. The events of timers must not hold up those of a running import.</summary>
     public OrderKey KeyAt(long nowMs)
     {
-        var positionLastsMs = steppedMs - Position.TimeMs <= LiveMs ? 0 : ImportPauseMs;
+        var positionLastsMs = RecordAge.IsLive(Position.TimeMs, steppedMs) ? 0 : ImportPauseMs;
         return IsLagging || nowMs - steppedMs <= positionLastsMs ? Position : new OrderKey(nowMs);
     }
 
@@ -92,7 +86,7 @@ internal sealed class GroupClock(int index)
     /// <summary>Changes the state if the clock has begun or ceased to lag.</summary>
     public void Observe(long nowMs)
     {
-        var isCurrent = nowMs - LimitMs <= LiveMs;
+        var isCurrent = RecordAge.IsLive(LimitMs, nowMs);
         if (isCurrent) BacklogFromMs = 0;
         State = (State, isCurrent) switch
         {
@@ -114,7 +108,7 @@ internal sealed class GroupClock(int index)
     public void Stop(long nowMs) => LimitMs = Math.Min(LimitMs, nowMs);
 
     /// <summary>Begins to move a lagging clock towards a record. A late record proves nothing about the time that the clock has reached.</summary>
-    public void Approach(in MergeStep step) => isComplete = step.IsComplete && LimitMs - step.Key.TimeMs <= LiveMs;
+    public void Approach(in MergeStep step) => isComplete = step.IsComplete && RecordAge.IsLive(step.Key.TimeMs, LimitMs);
 
     /// <summary>Moves the clock to a timer that is due on the way to a record.</summary>
     public void MoveToTimer(long dueMs, in MergeStep step, long nowMs)

@@ -56,7 +56,7 @@ internal sealed class BacklogChecker
                 Apply(record);
             }
 
-            Advance(GroupClock.LiveMs);
+            Advance(RecordAge.LiveMs);
         }
 
         public HashSet<Call> Calls { get; } = [];

@@ -37,7 +37,7 @@ internal static class BacklogSimulator
             world.Run(world.NowMs + 120_000);
             if (!Simulator.RunUntilIdle(world, cluster)) return false;
             cluster.Checkers.VerifyDelivery();
-            checker.Verify(workload.Ordered, endMs + GroupClock.LiveMs);
+            checker.Verify(workload.Ordered, endMs + RecordAge.LiveMs);
             return true;
         });
     }

@@ -77,7 +77,7 @@ internal sealed class TelemetryChecker(Cluster cluster, TelemetryWorkload worklo
         var endMs = Math.Min(call.CommittedMs, CaughtUpMs);
         if (sent.ProducedMs > endMs) return 0;
         var newestMs = workload.Produced.Where(record => record.AtMs <= endMs).Max(record => record.TimestampMs);
-        return newestMs + GroupClock.LiveMs - cluster.Log.At(new(Telemetry, sent.Partition), sent.Offset).TimestampMs;
+        return newestMs + RecordAge.LiveMs - cluster.Log.At(new(Telemetry, sent.Partition), sent.Offset).TimestampMs;
     }
 
     private void VerifyCallsPerPeriod()

@@ -1,7 +1,6 @@
 using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Shards;
-using Analytics.Actors.Core.Shards.Intake;
 using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Core.Fetching.Merging;
@@ -27,6 +26,8 @@ internal sealed class ChannelInput(GroupMerge merge, Shard shard, InboundChannel
     public override bool HasMore => report.HasBacklog || report.Sequence >= channel.Next;
 
     public override bool HasBacklog => report.HasBacklog;
+
+    private bool IsCaughtUp => !report.HasBacklog && CompleteMs >= neededMs;
 
     /// <summary>Takes note of any message from the sender, after the shard has accepted its entries. Returns false if nothing has changed.</summary>
     public bool Receive(ShardMessage message, long nowMs)
@@ -62,7 +63,7 @@ internal sealed class ChannelInput(GroupMerge merge, Shard shard, InboundChannel
         Progress.Reach(channel.Next);
         HasHead = false;
         // The position of a sender that has caught up would be wrong for a later import.
-        if (report.Position is not { } position || (!report.HasBacklog && CompleteMs >= neededMs)) Bound = default;
+        if (report.Position is not { } position || IsCaughtUp) Bound = default;
         else if (report.Sequence < channel.Next && position.Key != Bound) SetHead(position.Key, null, reportMs);
     }
 
@@ -84,7 +85,7 @@ internal sealed class ChannelInput(GroupMerge merge, Shard shard, InboundChannel
 
     public override long? Request(long completeMs, long nowMs)
     {
-        if (completeMs > neededMs && CompleteMs >= neededMs && !report.HasBacklog) report = new ProgressReport(report) { Position = null };
+        if (completeMs > neededMs && IsCaughtUp) report = new ProgressReport(report) { Position = null };
         neededMs = Math.Max(neededMs, completeMs);
         var pauseMs = Merge.HasRecords ? pollMs : Math.Max(pollMs, PollWithoutRecordsMs);
         if (nowMs - askedMs >= pauseMs) Ask(nowMs);
@@ -121,8 +122,8 @@ internal sealed class ChannelInput(GroupMerge merge, Shard shard, InboundChannel
         if (hasMoved || !progress.IsBlocked) Delivered();
         // The sender has responded after the request, so this time is never too late.
         if (progress.HasCompleteAgeMs) Progress.Add(new InputEnd(progress.Sequence + 1, progress.AskedMs - progress.CompleteAgeMs));
-        if (hasMoved || (progress is { HasBacklog: false, HasCompleteAgeMs: true } && progress.AskedMs - progress.CompleteAgeMs >= neededMs))
-            pollMs = PollMinMs;
+        var hasCaughtUp = progress is { HasBacklog: false, HasCompleteAgeMs: true } && progress.AskedMs - progress.CompleteAgeMs >= neededMs;
+        if (hasMoved || hasCaughtUp) pollMs = PollMinMs;
         report = progress;
     }
 

@@ -22,7 +22,7 @@ internal sealed class FetchPatience
     {
         budget.EndWait(nowMs);
         CanWait = false;
-        if (reachedMs is not { } timeMs || nowMs - timeMs <= GroupClock.DeliveryMaxMs) return;
+        if (reachedMs is not { } timeMs || !RecordAge.IsHistory(timeMs, nowMs)) return;
         if (waitedMs > WaitMaxMs) exceededMs = nowMs;
         if (nowMs - exceededMs > SuspendedMs) CanWait = waitedMs is null || budget.MayWait(timeMs, nowMs);
     }

@@ -61,7 +61,7 @@ internal sealed class GroupMerge
         Load = load ?? Intake.Load;
         clock = Intake.Clock;
         brokers = shard.Progress.Brokers;
-        inputs = new MergeInputs(group is null ? 0 : nowMs - GroupClock.LiveMs);
+        inputs = new MergeInputs(group is null ? 0 : nowMs - RecordAge.LiveMs);
         var groups = shard.Settings.Pipeline.Groups;
         if (group is null || groups.All.All(other => other.Devices?.Index != group.Index)) return;
         forwards = MessageChannel.SourceOf(group);
@@ -102,14 +102,16 @@ internal sealed class GroupMerge
     // Warm history must not cause calls, so it fires no idle timers. This shard's own view of the device topics stands for that of all senders.
     private bool IsComplete => !inputs.HasSkipped && !isWarm && Devices?.IsComplete != false;
 
+    private bool MustCatchUp => clock.IsLagging && !shard.Progress.IsAligning;
+
     private bool AwaitsReceivers => forwards is { } source
         && (earlier.Count > 0 || shard.Outputs.Outbox.PendingBytesOf(source) > shard.Settings.OutboxBytesMax / ForwardedShare);
 
     /// <summary>True if the merge is working on records that are not live.</summary>
-    public bool HasOldRecords(long nowMs) => Wait != WaitReason.None && (clock.IsLagging || nowMs - Position?.TimeMs > GroupClock.LiveMs);
+    public bool HasOldRecords(long nowMs) => Wait != WaitReason.None && (clock.IsLagging || nowMs - Position?.TimeMs > RecordAge.LiveMs);
 
     /// <summary>True if that has lasted so long that live records must wait too.</summary>
-    public bool IsBehind(long nowMs) => HasOldRecords(nowMs) && nowMs - busySinceMs > GroupClock.LiveMs;
+    public bool IsBehind(long nowMs) => HasOldRecords(nowMs) && !RecordAge.IsLive(busySinceMs, nowMs);
 
     public void Add(MergeInput input, long nowMs)
     {
@@ -177,8 +179,7 @@ internal sealed class GroupMerge
     {
         List<string> stalled = [.. inputs.All.Where(input => input.IsStalled).Select(input => input.Name)];
         if (Wait == WaitReason.None && stalled.Count == 0) return null;
-        List<string> names = [.. inputs.All.Where(input => Wait == WaitReason.Input && MergeInputs.Holds(input, awaiting.Key, awaiting.LoggedMs))
-            .Select(input => input.Name)];
+        List<string> names = [.. inputs.All.Where(IsAwaited).Select(input => input.Name)];
         return new MergeWait(Topics, Wait, progressMs, clock is { IsLagging: true, LimitMs: > 0 } ? clock.LimitMs : null, names, stalled);
     }
 
@@ -188,8 +189,9 @@ internal sealed class GroupMerge
         // Until the first end offsets arrive, the merge does not even know its partitions.
         if (IsOrdered && !brokers.HasResponded) return WaitReason.Brokers;
         if (inputs.Oldest is not { } input) return IsOrdered ? ReachEnd(nowMs) : WaitReason.None;
-        if (overdue is not null && !(overdue.HasHead && nowMs - overdue.FetchedMs >= GroupClock.LiveMs && inputs.IsOverdue(overdue))) overdue = null;
-        if (IsOrdered && brokers.IsInOutage(nowMs) && nowMs - input.Key.TimeMs > GroupClock.DeliveryMaxMs) return WaitReason.Brokers;
+        if (overdue is not null && !inputs.IsOverdue(overdue, nowMs)) overdue = null;
+        var mayPassBufferedRecords = brokers.IsInOutage(nowMs) && RecordAge.IsHistory(input.Key.TimeMs, nowMs);
+        if (IsOrdered && mayPassBufferedRecords) return WaitReason.Brokers;
         if (overdue is not null) input = overdue;
         else if (Awaits(input.Key, inputs.NeededMs(input), nowMs)) return WaitReason.Input;
         if (!input.MayTake || AwaitsReceivers) return WaitReason.Receivers;
@@ -197,14 +199,12 @@ internal sealed class GroupMerge
         if (Intake.IsHeld) return WaitReason.Stations;
 
         var key = input.Key;
-        var overtakes = overdue is not null
-            && (input != inputs.Oldest || (inputs.NeededMs(input) == inputs.StartMs && inputs.AnyHolds(key, inputs.StartMs)));
+        var overtakes = overdue is not null && inputs.Overtakes(input);
         if (input is PartitionInput) isWarm = input.IsHeadWarm;
-        if (!input.TryApplyHead(new MergeStep(key, !overtakes && IsComplete && !shard.Progress.Imports.IsRunning(Group, nowMs), overtakes), nowMs))
-            return WaitReason.Stations;
+        if (!input.TryApplyHead(new MergeStep(key, !overtakes && ProvesIdleness(nowMs), overtakes), nowMs)) return WaitReason.Stations;
         if (IsOrdered && input.HeadTopic is { } topic)
         {
-            if (key.TimeMs < newestMs - GroupClock.LiveMs) CollectionsMarshal.GetValueRefOrAddDefault(outOfOrder, topic, out _)++;
+            if (key.TimeMs < newestMs - RecordAge.LiveMs) CollectionsMarshal.GetValueRefOrAddDefault(outOfOrder, topic, out _)++;
             newestMs = Math.Max(newestMs, Math.Min(key.TimeMs, nowMs));
         }
 
@@ -219,14 +219,18 @@ internal sealed class GroupMerge
     {
         if (Awaits(OrderKey.Last, inputs.StartMs, nowMs)) return WaitReason.Input;
         if (Intake.Buffered.Count > 0) return WaitReason.Stations;
-        if (!clock.IsLagging || shard.Progress.IsAligning) return WaitReason.None;
+        if (!MustCatchUp) return WaitReason.None;
         if (!brokers.IsRecent(nowMs)) return WaitReason.Brokers;
-        if (Awaits(OrderKey.Last, endMs ??= nowMs - GroupClock.LiveMs, nowMs)) return WaitReason.Input;
+        if (Awaits(OrderKey.Last, endMs ??= nowMs - RecordAge.LiveMs, nowMs)) return WaitReason.Input;
         if (AwaitsReceivers) return WaitReason.Receivers;
-        if (!Intake.TryCatchUp(IsComplete && !shard.Progress.Imports.IsRunning(Group, nowMs), nowMs)) return WaitReason.Stations;
+        if (!Intake.TryCatchUp(ProvesIdleness(nowMs), nowMs)) return WaitReason.Stations;
         endMs = null;
         return WaitReason.None;
     }
+
+    private bool ProvesIdleness(long nowMs) => IsComplete && !shard.Progress.Imports.IsRunning(Group, nowMs);
+
+    private bool IsAwaited(MergeInput input) => Wait == WaitReason.Input && MergeInputs.Holds(input, awaiting.Key, awaiting.LoggedMs);
 
     private bool Awaits(in OrderKey key, long loggedMs, long nowMs)
     {
@@ -247,7 +251,7 @@ internal sealed class GroupMerge
         checkedMs = nowMs;
         foreach (var input in inputs.All)
         {
-            if (Wait != WaitReason.Input || !brokers.IsRecent(nowMs) || !MergeInputs.Holds(input, awaiting.Key, awaiting.LoggedMs)) input.AwaitedSinceMs = null;
+            if (!IsAwaited(input) || !brokers.IsRecent(nowMs)) input.AwaitedSinceMs = null;
             if (!(nowMs - input.AwaitedSinceMs >= StalledAfterMs)) continue;
             input.IsStalled = true;
             inputs.Update(input, nowMs);
@@ -263,19 +267,21 @@ internal sealed class GroupMerge
     // Decides whether the clock runs until the next turn, and reports what has happened in this one.
     private void Stop(long nowMs)
     {
-        var isImport = Wait != WaitReason.None && (inputs.Oldest?.Key ?? Position) is { } key && ImportDetector.IsImported(clock, key.TimeMs, nowMs);
+        var waiting = Wait == WaitReason.None ? null : inputs.Oldest?.Key ?? Position;
+        var isImport = waiting is { } key && ImportDetector.IsImported(clock, key.TimeMs, nowMs);
         if (isImport && Wait == WaitReason.Capacity) clock.NoteBacklogWork(nowMs);
-        if (!clock.IsLagging && (Wait == WaitReason.None || isImport)) clock.RunUntil(brokers.LastMs + GroupClock.LeaseMs);
+        var holdsLiveRecords = Wait != WaitReason.None && !isImport;
+        if (!clock.IsLagging && !holdsLiveRecords) clock.RunUntil(brokers.LastMs + GroupClock.LeaseMs);
         else clock.Stop(nowMs);
         Patience.Update(Wait == WaitReason.Input ? nowMs - progressMs : null, Position?.TimeMs, nowMs);
         // The next end offsets end a wait for the brokers.
         if (Wait is not (WaitReason.None or WaitReason.Brokers)) DueMs = DueTimes.Earlier(DueMs, checkedMs + CheckMs);
-        if (forwards is not null && Intake.Buffered.Count == 0)
-            AppliedUntilMs = Math.Min(Math.Min(inputs.CompleteMs, brokers.LastMs), clock.IsLagging && !shard.Progress.IsAligning ? clock.LimitMs : nowMs);
+        var firedUntilMs = MustCatchUp ? clock.LimitMs : nowMs;
+        if (forwards is not null && Intake.Buffered.Count == 0) AppliedUntilMs = Math.Min(Math.Min(inputs.CompleteMs, brokers.LastMs), firedUntilMs);
 
         foreach (var (topic, count) in outOfOrder) shard.Outputs.Raise(new RecordsOutOfOrder(shard.Id, topic, count));
         outOfOrder.Clear();
-        if (Intake.SkippedWaits > 0) shard.Outputs.Raise(new ResultsNotAwaited(shard.Id, Topics, Intake.SkippedWaits));
-        Intake.SkippedWaits = 0;
+        if (Intake.Results.SkippedCount > 0) shard.Outputs.Raise(new ResultsNotAwaited(shard.Id, Topics, Intake.Results.SkippedCount));
+        Intake.Results.SkippedCount = 0;
     }
 }

@@ -1,5 +1,4 @@
 using Analytics.Actors.Core.Progress;
-using Analytics.Actors.Core.Shards.Intake;
 using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Core.Fetching.Merging;
@@ -44,6 +43,8 @@ internal abstract class MergeInput(GroupMerge merge, InputProgress progress)
     /// <summary>True if the merge has stopped waiting for the input.</summary>
     public bool IsStalled { get; set; }
 
+    public bool IsSkipped => IsStalled || IsStopped;
+
     /// <summary>Since when the input has been awaited without delivering anything.</summary>
     public long? AwaitedSinceMs { get; set; }
 
@@ -54,6 +55,9 @@ internal abstract class MergeInput(GroupMerge merge, InputProgress progress)
     public abstract bool HasBacklog { get; }
 
     protected InputProgress Progress => progress;
+
+    /// <summary>True if the input has no head, and may have records that were in the log at this time.</summary>
+    public bool IsUnfetched(long loggedMs) => !HasHead && (HasMore || CompleteMs < loggedMs);
 
     /// <summary>Updates the head and <see cref="CompleteMs"/>. Only the merge calls this, because it sorts its inputs by their heads.</summary>
     public abstract void FindHead(long nowMs);

@@ -7,7 +7,7 @@ namespace Analytics.Actors.Core.Fetching.Merging;
 internal sealed class MergeInputs(long startMs)
 {
     // A record also waits for older ones that reach the log this much later, because an import does not fill its partitions evenly.
-    private const long SkewMs = GroupClock.LiveMs;
+    private const long SkewMs = RecordAge.LiveMs;
 
     // The inputs with a head, newest first.
     private readonly List<MergeInput> heads = [];
@@ -36,20 +36,20 @@ internal sealed class MergeInputs(long startMs)
         {
             var completeMs = long.MaxValue;
             foreach (var input in All)
-                if (input.CompleteMs < completeMs && !IsSkipped(input)) completeMs = input.CompleteMs;
+                if (input.CompleteMs < completeMs && !input.IsSkipped) completeMs = input.CompleteMs;
             return completeMs;
         }
     }
 
     /// <summary>True if an input has no head, and may still deliver an older record that was in the log at the given time.</summary>
     public static bool Holds(MergeInput input, in OrderKey key, long loggedMs) =>
-        !input.HasHead && (input.HasMore || input.CompleteMs < loggedMs) && input.Bound.Precedes(key) && !IsSkipped(input);
+        input.IsUnfetched(loggedMs) && input.Bound.Precedes(key) && !input.IsSkipped;
 
     /// <summary>
     /// Returns the time up to which the other inputs must be complete for a head. A live record needs no new end offsets: the records that they could
     /// reveal would be live too.
     /// </summary>
-    public long NeededMs(MergeInput head) => head.FetchedMs - head.Key.TimeMs <= GroupClock.LiveMs ? StartMs : Math.Max(StartMs, head.LoggedMs);
+    public long NeededMs(MergeInput head) => RecordAge.IsLive(head.Key.TimeMs, head.FetchedMs) ? StartMs : Math.Max(StartMs, head.LoggedMs);
 
     /// <summary>Returns a list that contains all inputs which may hold a record.</summary>
     public List<MergeInput> Candidates(long loggedMs) => loggedMs <= StartMs || loggedMs <= IdleCompleteMs() ? behind : All;
@@ -62,17 +62,20 @@ internal sealed class MergeInputs(long startMs)
     }
 
     /// <summary>True if only records that reached the log after this head was fetched are older than it.</summary>
-    public bool IsOverdue(MergeInput head)
+    public bool IsOverdue(MergeInput head, long nowMs)
     {
+        if (!head.HasHead || nowMs - head.FetchedMs < SkewMs) return false;
         foreach (var other in All)
         {
-            if (other != head && other.CompleteMs < head.FetchedMs + SkewMs
-                && (other.HasHead ? other.Key.Precedes(head.Key) : Holds(other, head.Key, NeededMs(head))))
-                return false;
+            if (other == head || other.CompleteMs >= head.FetchedMs + SkewMs) continue;
+            if (other.HasHead ? other.Key.Precedes(head.Key) : Holds(other, head.Key, NeededMs(head))) return false;
         }
 
-        return head.HasHead;
+        return true;
     }
+
+    /// <summary>True if an overdue head passes older records that are known to exist.</summary>
+    public bool Overtakes(MergeInput head) => head != Oldest || (NeededMs(head) == StartMs && AnyHolds(head.Key, StartMs));
 
     /// <summary>Returns an input whose head is overdue but would not be the next one, or null.</summary>
     public MergeInput? FindOverdue(long nowMs)
@@ -80,7 +83,8 @@ internal sealed class MergeInputs(long startMs)
         for (var index = heads.Count - 1; index >= 0; index--)
         {
             var head = heads[index];
-            if (nowMs - head.FetchedMs >= SkewMs && (head != Oldest || AnyHolds(head.Key, NeededMs(head))) && IsOverdue(head)) return head;
+            var isWaiting = head != Oldest || AnyHolds(head.Key, NeededMs(head));
+            if (isWaiting && IsOverdue(head, nowMs)) return head;
         }
 
         return null;
@@ -97,20 +101,18 @@ internal sealed class MergeInputs(long startMs)
     {
         Unlist(input);
         input.FindHead(nowMs);
-        if (IsSkipped(input)) skipped.Add(input);
+        if (input.IsSkipped) skipped.Add(input);
         if (input.HasHead) Insert(input);
-        else if (input.HasMore || input.CompleteMs < StartMs) behind.Add(input);
+        else if (input.IsUnfetched(StartMs)) behind.Add(input);
         else idleCompleteMs = null;
     }
-
-    private static bool IsSkipped(MergeInput input) => input.IsStalled || input.IsStopped;
 
     private long IdleCompleteMs()
     {
         if (idleCompleteMs is { } known) return known;
         var completeMs = long.MaxValue;
         foreach (var input in All)
-            if (!input.HasHead && input.CompleteMs < completeMs && !input.HasMore && !IsSkipped(input)) completeMs = input.CompleteMs;
+            if (input is { HasHead: false, HasMore: false, IsSkipped: false }) completeMs = Math.Min(completeMs, input.CompleteMs);
         idleCompleteMs = completeMs;
         return completeMs;
     }

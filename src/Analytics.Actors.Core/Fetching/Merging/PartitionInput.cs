@@ -58,12 +58,16 @@ internal sealed class PartitionInput(
     /// True if the shard wants the next run. In a backlog, that run is fetched and split while the shard works on the current one, because the whole
     /// merge would wait for it.
     /// </summary>
-    public bool IsReady => runs.Count == 0 || (Merge.IsOrdered && Progress.HasRecordsFrom(fetchedUntil) && (!HasHead || runs.Count == 1));
+    public bool IsReady => runs.Count == 0 || (HasUnfetchedRecords && (!HasHead || runs.Count == 1));
 
-    public (bool IsReady, bool CanWait) Readiness => (IsReady, IsReady && (HasHead || (HasMore && !IsStalled && Merge.Patience.CanWait)));
+    public (bool IsReady, bool CanWait) Readiness => (IsReady, IsReady && (HasHead || CanWaitWithoutRecords));
 
     /// <summary>The offset that the next delivery must contain, or null if the shard cannot read on.</summary>
     public long? NextOffset => Opening is null || shard.FetchOffset(Opening) is not { } offset ? null : runs.Count > 0 ? fetchedUntil : offset;
+
+    private bool HasUnfetchedRecords => Progress.HasRecordsFrom(fetchedUntil);
+
+    private bool CanWaitWithoutRecords => HasMore && !IsStalled && Merge.Patience.CanWait;
 
     private long Position => Opening is null ? 0 : cursor.Partition.Received;
 
@@ -109,7 +113,7 @@ internal sealed class PartitionInput(
         FetchedMs = fetchedMs;
         LoggedMs = loggedMs;
         // A slightly later timestamp keeps its order, because this node's clock may be the wrong one.
-        Key = new OrderKey(timeMs - fetchedMs > GroupClock.DeliveryMaxMs ? fetchedMs : timeMs, rank, partition.Partition, record.Offset);
+        Key = new OrderKey(timeMs - fetchedMs > RecordAge.DeliveryMaxMs ? fetchedMs : timeMs, rank, partition.Partition, record.Offset);
         HeadTopic = cursor.Offset == record.Offset ? partition.Topic : null;
         IsHeadWarm = record.IsWarm;
         HasHead = true;
@@ -160,7 +164,7 @@ internal sealed class PartitionInput(
     // At the end of a backlog, the records of other shards are heads too. Without them, the time since this shard's last record would look like a gap.
     private int HeadIndex(ReadOnlySpan<LogRecord> records, long nowMs)
     {
-        var recentMs = nowMs - GroupClock.DeliveryMaxMs;
+        var recentMs = nowMs - RecordAge.DeliveryMaxMs;
         if (Merge.Intake.Clock.LimitMs >= recentMs || RecordTimestamp.Read(records[cursor.Index].TimestampMs) < recentMs) return cursor.Index;
         while (nextIndex < cursor.Index && records[nextIndex].Offset < Position) nextIndex++;
         return Math.Min(nextIndex, cursor.Index);
@@ -192,8 +196,9 @@ internal sealed class PartitionInput(
             from = run.To;
         }
 
-        if (count == following.Length || !Progress.HasRecordsFrom(fetchedUntil) || fetchedUntil >= Opening!.Barrier || IsStalled)
-            return ArrivalEstimate.Of(timeMs, previousMs, following[..count]) ?? long.MaxValue;
+        var isCutOff = fetchedUntil >= Opening!.Barrier || IsStalled;
+        var willGetMore = HasUnfetchedRecords && !isCutOff;
+        if (count == following.Length || !willGetMore) return ArrivalEstimate.Of(timeMs, previousMs, following[..count]) ?? long.MaxValue;
         changed(this, 0);
         return null;
     }

@@ -16,7 +16,7 @@ internal static class ArrivalEstimate
 
     /// <summary>True if the time needs no witnesses.</summary>
     /// <param name="previousMs">The estimate for an earlier record of the partition, or 0.</param>
-    public static bool Continues(long timeMs, long previousMs) => timeMs >= Year2000Ms && timeMs <= previousMs + GroupClock.LiveMs;
+    public static bool Continues(long timeMs, long previousMs) => timeMs >= Year2000Ms && timeMs <= previousMs + RecordAge.LiveMs;
 
     /// <summary>Returns the estimate, or null if neither the record nor its neighbors have a time.</summary>
     /// <param name="followingMs">The times of up to <see cref="Witnesses"/> following records.</param>
@@ -27,7 +27,7 @@ internal static class ArrivalEstimate
         var earliestMs = long.MaxValue;
         foreach (var laterMs in followingMs)
         {
-            if (laterMs < Math.Max(Year2000Ms, previousMs - GroupClock.LiveMs) || (hasTime && laterMs >= timeMs - GroupClock.LiveMs)) continue;
+            if (laterMs < Math.Max(Year2000Ms, previousMs - RecordAge.LiveMs) || (hasTime && laterMs >= timeMs - RecordAge.LiveMs)) continue;
             count++;
             earliestMs = Math.Min(earliestMs, laterMs);
         }

@@ -11,14 +11,9 @@ namespace Analytics.Actors.Core.Shards.Intake;
 internal sealed class GroupIntake(GroupClock clock, ShardStations stations, StationContext context, ShardBacklog backlog, TurnBudget turn)
 {
     private readonly StationTimers timers = context.TimersOf(clock);
-    private readonly WaitBudget patience = new();
-    private readonly bool hasDependencies = context.Modules.Keys.Any(module => context.IsDependency(module, clock));
 
     // The station that is being loaded for the next timer. It is pinned until that timer has fired.
     private string? loading;
-
-    // The station whose results were last awaited.
-    private Station? busy;
 
     // The start of the gap after the last record, and the stations whose timers it has yet to postpone.
     private long? gapFromMs;
@@ -40,12 +35,10 @@ internal sealed class GroupIntake(GroupClock clock, ShardStations stations, Stat
     /// <summary>True if a timer waits for its station.</summary>
     public bool IsLoading => loading is not null;
 
-    /// <summary>The number of records and timers that did not wait for the results of earlier calls. The merge reports and resets it.</summary>
-    public int SkippedWaits { get; set; }
+    public ResultWaits Results { get; } = new(clock, context);
 
     /// <summary>False if the oldest buffered record has waited for a call that has not returned. The merge retries only a held record.</summary>
-    public bool MayRetry(long nowMs) =>
-        !IsHeld || busy is null || !clock.IsLagging || !AwaitsResults(busy) || !patience.MayWait(clock.LimitMs, nowMs);
+    public bool MayRetry(long nowMs) => !IsHeld || !Results.Continues(nowMs);
 
     /// <summary>Moves the clock to a record. Returns false if the record must wait.</summary>
     /// <param name="affected">The stations that the record changes.</param>
@@ -53,9 +46,14 @@ internal sealed class GroupIntake(GroupClock clock, ShardStations stations, Stat
     public bool TryEnter(in MergeStep step, ReadOnlySpan<Station?> affected, bool isGlobal, long nowMs)
     {
         if (clock.Index == 0) return true;
-        var isLive = nowMs - step.Key.TimeMs <= GroupClock.LiveMs || ImportDetector.IsImported(clock, step.Key.TimeMs, nowMs);
-        var untilMs = isLive ? Math.Clamp(step.Key.TimeMs, nowMs - GroupClock.LiveMs, nowMs) : step.Key.TimeMs;
-        if (clock.IsLagging && (!TryReach(untilMs, step, nowMs) || MustWait(affected, isGlobal || isLive, nowMs))) return false;
+        var isLive = RecordAge.IsLive(step.Key.TimeMs, nowMs) || ImportDetector.IsImported(clock, step.Key.TimeMs, nowMs);
+        if (clock.IsLagging)
+        {
+            var untilMs = isLive ? Math.Clamp(step.Key.TimeMs, nowMs - RecordAge.LiveMs, nowMs) : step.Key.TimeMs;
+            if (!TryReach(untilMs, step, nowMs)) return false;
+            if (isGlobal || isLive ? Results.MustWaitForAll(nowMs) : Results.MustWaitFor(affected, nowMs)) return false;
+        }
+
         EndStep();
         clock.MoveToRecord(step, isLive, nowMs);
         return true;
@@ -65,7 +63,7 @@ internal sealed class GroupIntake(GroupClock clock, ShardStations stations, Stat
     /// <param name="isComplete">See <see cref="MergeStep.IsComplete"/>.</param>
     public bool TryCatchUp(bool isComplete, long nowMs)
     {
-        if (!TryReach(nowMs, new MergeStep(new OrderKey(nowMs), isComplete), nowMs) || MustWait([], true, nowMs)) return false;
+        if (!TryReach(nowMs, new MergeStep(new OrderKey(nowMs), isComplete), nowMs) || Results.MustWaitForAll(nowMs)) return false;
         EndStep();
         clock.CatchUp(nowMs);
         return true;
@@ -78,8 +76,7 @@ internal sealed class GroupIntake(GroupClock clock, ShardStations stations, Stat
     /// <param name="blockedMs">How long the group has applied no record.</param>
     public void ReleaseIncompleteCalls(long blockedMs, long nowMs)
     {
-        var own = context.Calls.OfStations.Where(call => context.Modules.TryGetValue(call.Trigger.Module, out var module)
-            && context.ClockOf(module) == clock && !call.Station.Calls.Of(module.Name).IsBusy && !AwaitsResults(call.Station)).ToList();
+        var own = context.Calls.OfStations.Where(call => AwaitsOnlyTopics(call.Station, call.Trigger.Module)).ToList();
         if (!backlog.IsExhaustedBy(new TopicLoad { Calls = own.Count, InputBytes = own.Sum(call => call.Trigger.InputBytes) })) return;
         var clockMs = clock.At(nowMs);
         foreach (var calls in own.Where(call => call.Trigger.IncompleteDueMs <= clockMs + blockedMs).GroupBy(call => call.Station))
@@ -109,23 +106,29 @@ internal sealed class GroupIntake(GroupClock clock, ShardStations stations, Stat
     private bool TryReach(long untilMs, in MergeStep step, long nowMs)
     {
         // The short timers of the last records fire before the gap.
-        var fromMs = gapFromMs ??= clock.LimitMs + GroupClock.LiveMs;
-        if (nowMs - untilMs > GroupClock.DeliveryMaxMs || untilMs - fromMs <= GroupClock.DeliveryMaxMs) return TryFire(untilMs, step, nowMs);
-        if (clock.BacklogFromMs > 0 && clock.LimitMs <= fromMs
-            && (!TryFire(fromMs, step, nowMs) || MustWait([], true, nowMs) || !TrySkip(new BacklogGap(clock.BacklogFromMs, fromMs, untilMs), nowMs)))
-            return false;
+        var fromMs = gapFromMs ??= clock.LimitMs + RecordAge.LiveMs;
+        var endsWithGap = !RecordAge.IsHistory(untilMs, nowMs) && RecordAge.IsHistory(fromMs, untilMs);
+        if (!endsWithGap) return TryFire(untilMs, step, nowMs);
+        var isBeforeGap = clock.BacklogFromMs > 0 && clock.LimitMs <= fromMs;
+        if (isBeforeGap)
+        {
+            if (!TryFire(fromMs, step, nowMs) || Results.MustWaitForAll(nowMs)) return false;
+            if (!TrySkip(new BacklogGap(clock.BacklogFromMs, fromMs, untilMs), nowMs)) return false;
+        }
+
         return TryFire(untilMs, step with { IsComplete = false }, nowMs);
     }
 
     private bool TryFire(long untilMs, in MergeStep step, long nowMs)
     {
         // Only the scan finds the timers of stored stations. A short failover does not wait for it, because it reads every station's row.
-        if (!stations.IsScanned && nowMs - untilMs > GroupClock.DeliveryMaxMs) return false;
+        if (!stations.IsScanned && RecordAge.IsHistory(untilMs, nowMs)) return false;
         clock.Approach(step);
         if (clock.IsComplete) stations.ReleaseWaitingTimers(nowMs);
         while (!turn.IsSpent && timers.FirstDue(untilMs) is { DueMs: { } dueMs } timer)
         {
-            if (!backlog.HasCapacityForTimers(Load) || Find(timer.Station) is not { } station || MustWait([station], false, nowMs)) return false;
+            if (!backlog.HasCapacityForTimers(Load)) return false;
+            if (Find(timer.Station) is not { } station || Results.MustWaitFor([station], nowMs)) return false;
             timers.TakeDue(untilMs);
             clock.MoveToTimer(dueMs, step, nowMs);
             // A result can set a timer that the clock has already passed, and a late record can set one that was due before the record.
@@ -174,18 +177,9 @@ internal sealed class GroupIntake(GroupClock clock, ShardStations stations, Stat
         loading = null;
     }
 
-    private bool MustWait(ReadOnlySpan<Station?> affected, bool affectsAll, long nowMs)
+    private bool AwaitsOnlyTopics(Station station, string name)
     {
-        if (!hasDependencies) return false;
-        busy = affectsAll ? context.Calls.OfStations.Select(call => call.Station).FirstOrDefault(AwaitsResults) : null;
-        foreach (var station in affected)
-            if (busy is null && station is not null && AwaitsResults(station)) busy = station;
-        if (busy is not null && patience.MayWait(clock.LimitMs, nowMs)) return true;
-        if (busy is not null && nowMs - clock.LimitMs > GroupClock.DeliveryMaxMs) SkippedWaits++;
-        busy = null;
-        patience.EndWait(nowMs);
-        return false;
+        if (!context.Modules.TryGetValue(name, out var module) || context.ClockOf(module) != clock) return false;
+        return !station.Calls.Of(name).IsBusy && !Results.IsBusy(station);
     }
-
-    private bool AwaitsResults(Station station) => !context.Calls.IsHolding && station.Calls.AwaitsResults(station, clock);
 }

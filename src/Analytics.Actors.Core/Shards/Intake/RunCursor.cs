@@ -55,7 +55,7 @@ internal sealed class RunCursor(ShardId shard, PartitionCursor partition)
 
         // Offsets are consecutive, unless transactions or compaction have left gaps.
         var guess = from - records[0].Offset;
-        if (guess >= 0 && guess < records.Length && records[(int)guess].Offset == from) Index = (int)guess;
+        if ((ulong)guess < (ulong)records.Length && records[(int)guess].Offset == from) Index = (int)guess;
         while (records[Index].Offset < from) Index++;
         Offset = records[Index].Offset;
     }
@@ -67,11 +67,12 @@ internal sealed class RunCursor(ShardId shard, PartitionCursor partition)
         var manifests = Run.Manifests;
         var outputs = Run.Outputs;
         while (nextRow < rows.Length && Run.Events.Records[rows[nextRow]].Offset < from) nextRow++;
-        while (nextManifest < manifests.Count && (manifests[nextManifest].Shard != shard.Value || manifests[nextManifest].Manifest.Offset < from))
-            nextManifest++;
+        while (nextManifest < manifests.Count && !IsOwnAndUnread(nextManifest)) nextManifest++;
         while (nextOutput < outputs.Count && outputs[nextOutput].Offset < from) nextOutput++;
         var offset = nextRow < rows.Length ? Run.Events.Records[rows[nextRow]].Offset : None;
         if (nextManifest < manifests.Count) offset = Math.Min(offset, manifests[nextManifest].Manifest.Offset);
         return nextOutput < outputs.Count ? Math.Min(offset, outputs[nextOutput].Offset) : offset;
+
+        bool IsOwnAndUnread(int index) => manifests[index].Shard == shard.Value && manifests[index].Manifest.Offset >= from;
     }
 }
