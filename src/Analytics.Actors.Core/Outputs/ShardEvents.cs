@@ -155,8 +155,8 @@ internal sealed record ViewItemDiverted(
 /// <summary>An upload or a single result was added to the outbox.</summary>
 internal sealed record Uploaded(ShardId Shard, string Topic, string Key, ReadOnlyMemory<byte> Value) : ShardEvent(Shard);
 
-/// <summary>Records of a topic were applied after related records with a later timestamp.</summary>
-internal sealed record RecordsOutOfOrder(ShardId Shard, string Topic, int Count) : ShardEvent(Shard);
+/// <summary>Records of a partition were applied after related records with a later timestamp.</summary>
+internal sealed record RecordsOutOfOrder(ShardId Shard, TopicPartition Partition, int Count) : ShardEvent(Shard);
 
 /// <summary>Records or timers of a backlog were applied although their stations' calls of a dependency had not returned.</summary>
 /// <param name="Topics">The related topics.</param>

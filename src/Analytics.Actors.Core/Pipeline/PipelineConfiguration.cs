@@ -55,6 +55,9 @@ internal sealed record PipelineConfiguration
     public TopicConfiguration? FindKafkaTopic(string name) =>
         Topics.TryGetValue(name, out var topic) && !topic.IsDerived ? topic : Sources.GetValueOrDefault(name)?.Topic;
 
+    /// <summary>True if the arrival times of a Kafka topic are estimated from the neighbors of each record.</summary>
+    public bool HasEstimatedOrder(string source) => FindKafkaTopic(source)?.Order == RecordOrder.Estimated;
+
     /// <summary>All modules by name, in the file's order.</summary>
     public required IReadOnlyDictionary<string, ModuleConfiguration> Modules { get; init; }
 
@@ -147,7 +150,7 @@ internal enum RegistryUse { None = 0, Key = 1, Value = 2, Both = Key | Value }
 internal enum TopicScope { Station, Global }
 
 /// <summary>Whether a topic is merged with its related topics by Kafka timestamp, or is applied as soon as it is fetched.</summary>
-internal enum RecordOrder { Timestamp, Arrival }
+internal enum RecordOrder { Timestamp, Arrival, Estimated }
 
 /// <summary>How a station event updates its window.</summary>
 internal enum UpdateMode

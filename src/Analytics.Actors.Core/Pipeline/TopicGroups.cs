@@ -35,7 +35,7 @@ internal sealed class TopicGroups
     {
         this.pipeline = pipeline;
         // The timestamp of an upload is the time at which it was produced, so the pipeline's own uploads would wait for the whole backlog.
-        ordered = [.. pipeline.SourceTopics.Where(topic => topic.Order == RecordOrder.Timestamp && !IsOwnUpload(topic)).Select(topic => topic.Name)];
+        ordered = [.. pipeline.SourceTopics.Where(topic => topic.Order != RecordOrder.Arrival && !IsOwnUpload(topic)).Select(topic => topic.Name)];
         var lookups = pipeline.DeviceWindows.Values.Where(window => window.Lookup is not null).ToList();
         var declarations = pipeline.Topics.Values.OrderBy(topic => topic.Scope != TopicScope.Global).ThenBy(topic => topic.Triggers);
         foreach (var topic in lookups.Where(lookup => lookup.Source is not null).Concat(declarations)) ranks.TryAdd(topic.SourceName, ranks.Count + 1);

@@ -190,7 +190,8 @@ internal static class TopicReader
             WarmMs = section.Find("warm")?.Duration() ?? 0,
             AllowsZeroId = section.Find("allowZeroId")?.Flag() ?? false,
             OutOfRange = ReadOutOfRange(section, timeZone),
-            Order = section.Find("order")?.Choice(("timestamp", RecordOrder.Timestamp), ("arrival", RecordOrder.Arrival)) ?? RecordOrder.Timestamp,
+            Order = section.Find("order")?.Choice(
+                ("timestamp", RecordOrder.Timestamp), ("estimated", RecordOrder.Estimated), ("arrival", RecordOrder.Arrival)) ?? RecordOrder.Timestamp,
         };
     }
 

@@ -78,11 +78,12 @@ internal static partial class RecordLogEvents
     public static partial void EntryWarnings(this ILogger logger, string text);
 
     [LoggerMessage(64, LogLevel.Warning,
-        "RecordsOutOfOrder: Records of topic {Topic} were applied after related records with later timestamps, so results can differ from an offline run. "
-        + "This is normal for an import beside live traffic. Otherwise, check the producer's clock and look for skipped inputs in 'analytics sources'. "
+        "RecordsOutOfOrder: Records of topic {Topic}, partition {Partition}, were applied after related records with later timestamps, so results can "
+        + "differ between live traffic and a backlog. This is normal for a late producer, such as a mirror or an import. If a producer's clock is ahead, "
+        + "correct it or set \"order\": \"estimated\" for its topic. Also look for skipped inputs in 'analytics sources'. "
         + "This warning appears at most once per hour and topic.",
         EventName = "RecordsOutOfOrder")]
-    public static partial void RecordsOutOfOrder(this ILogger logger, string topic);
+    public static partial void RecordsOutOfOrder(this ILogger logger, string topic, int partition);
 
     [LoggerMessage(65, LogLevel.Warning,
         "ResultsNotAwaited: The backlog of {Topics} continues without waiting for the results of a slow module. Modules that depend on it may get "

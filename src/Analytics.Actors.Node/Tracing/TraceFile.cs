@@ -27,8 +27,11 @@ internal static class TraceFile
     /// <summary>Runs lines that have already been parsed.</summary>
     public static void Run(
         PipelineConfiguration pipeline, IReadOnlyDictionary<string, IModule> modules, string file, IReadOnlyList<RecordedLine> read, TextWriter output,
-        int shards = 1, long settleMs = 0) =>
-        RunTimed(pipeline, modules, file, RecordClock.Apply([.. RecordDefaults.Apply(pipeline, file, read)]), output, shards, settleMs);
+        int shards = 1, long settleMs = 0)
+    {
+        var lines = RecordClock.Apply(pipeline, [.. RecordDefaults.Apply(pipeline, file, read)], DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+        RunTimed(pipeline, modules, file, lines, output, shards, settleMs);
+    }
 
     /// <summary>Runs lines that have their metadata and their virtual time. The lines are enumerated more than once.</summary>
     /// <param name="before">Called before each line is applied.</param>

@@ -3,6 +3,7 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Binary;
+using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tool.Offline;
@@ -82,8 +83,9 @@ internal sealed record PastBatch(string Id, long TimeMs)
         if (offset >= range.End) throw Refused(id, $"There is no such record. {range.Partition} ends before offset {range.End}.");
         using var reader = KafkaLog.Reader(target, [range with { From = offset ?? range.From }], cancellation, offset is null ? null : 0);
         while (offset is null && reader.Peek(0) is { } other && other.Record.Origin != origin) reader.Take(0);
+        var times = new ArrivalTimes(target.Pipeline.HasEstimatedOrder(range.Partition.Topic));
         return reader.Peek(0) is { Record: var record } && record.Offset == (offset ?? record.Offset)
-            ? new PastBatch(id, KafkaMerge.ArrivalMs(ahead => reader.Peek(0, ahead)?.Record.TimestampMs, null, nowMs))
+            ? new PastBatch(id, KafkaMerge.Read(reader, [times], nowMs).First().ClockMs)
             {
                 Record = new RecordAddress(range.Partition, record.Offset),
             }

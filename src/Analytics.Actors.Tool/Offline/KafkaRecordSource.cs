@@ -144,8 +144,9 @@ internal sealed class KafkaRecordSource(KafkaTarget target, long nowMs, TextWrit
         using var reader = KafkaLog.Reader(target, ranges, cancellation);
         using var schemas = SchemaDecoder.For(target.Kafka, null, Warn, TimeProvider.System);
         var settings = new ShardSettings { Pipeline = pipeline, Group = target.Group, ShardCount = 1, StoreId = "" };
+        var times = ranges.ConvertAll(range => new ArrivalTimes(pipeline.HasEstimatedOrder(range.Partition.Topic)));
         long? lastMs = null;
-        foreach (var (fetched, range, clockMs) in KafkaMerge.Read(reader, ranges.Count, nowMs))
+        foreach (var (fetched, range, clockMs) in KafkaMerge.Read(reader, times, nowMs))
         {
             if (clockMs >= untilMs) break;
             read[range] = fetched.Record.Offset + 1 - ranges[range].From;

@@ -195,7 +195,7 @@ internal sealed class RecordInput : IDisposable
         });
         Copy(RecordDefaults.Apply(pipeline, path, lines), complete, $"{(path == "-" ? "standard input" : path)}: checking",
             settings, sorts);
-        var timed = sorts ? HoldClock(complete.Read()) : RecordClock.Apply(complete.Read());
+        var timed = sorts ? HoldClock(complete.Read()) : RecordClock.Apply(pipeline, complete.Read(), DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
         // If timestamps are missing or all the same, only the file can give the order.
         sources.Add(isTimed && twoTimes.Count > 1 ? TiedRecords.Sort(timed, groups) : timed);
         isSorted |= sorts;

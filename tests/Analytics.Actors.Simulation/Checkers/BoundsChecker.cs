@@ -51,7 +51,7 @@ internal sealed class BoundsChecker(Cluster cluster)
 
         // A full shard gets one run to wait with, and the fetch may read through the positions of the other shards to reach that run.
         // It may also need the following records to place its next one in the merge. Each of them can have a transaction marker.
-        var lookAhead = cluster.Bug.Workload == WorkloadKind.Standard ? 0 : ArrivalEstimate.Witnesses * (cluster.Scenario.IsTransactional ? 2 : 1);
+        var lookAhead = cluster.Bug.Workload == WorkloadKind.Standard ? 0 : ArrivalTimes.Witnesses * (cluster.Scenario.IsTransactional ? 2 : 1);
         if (readers.Exists(shard => shard.PositionOf(run.Partition) + lookAhead >= run.From)) return;
         // A shard that refills its freed capacity at once is always full, so the count restarts when a shard advances.
         var progress = readers.Sum(shard => shard.PositionOf(run.Partition) ?? 0);

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Times;
 
@@ -55,7 +56,7 @@ internal sealed class ChannelInput(GroupMerge merge, Shard shard, InboundChannel
             Progress.Reach(next.Entry.Sequence);
             envelope ??= WireMessages.Read(EventsEnvelope.Parser, next.Entry.Value.Span, out _);
             var record = envelope?.Records.FirstOrDefault();
-            SetHead(record?.Order?.Key ?? default, record?.Topic ?? "", next.ReceivedMs);
+            SetHead(record?.Order?.Key ?? default, new TopicPartition(record?.Topic ?? "", record?.Partition ?? 0), next.ReceivedMs);
             Delivered();
             return;
         }
@@ -69,7 +70,7 @@ internal sealed class ChannelInput(GroupMerge merge, Shard shard, InboundChannel
 
     public override bool TryApplyHead(in MergeStep step, long nowMs)
     {
-        if (HeadTopic is null)
+        if (HeadSource is null)
         {
             if (!TryPass(step, nowMs)) return false;
             Bound = report.Position.Key;
@@ -107,11 +108,12 @@ internal sealed class ChannelInput(GroupMerge merge, Shard shard, InboundChannel
         askedMs = neededMs = 0;
     }
 
-    private void SetHead(in OrderKey key, string? topic, long receivedMs)
+    private void SetHead(in OrderKey key, TopicPartition? source, long receivedMs)
     {
         FetchedMs = LoggedMs = receivedMs;
         Key = key;
-        HeadTopic = topic;
+        Time = new ArrivalTime(key.TimeMs);
+        HeadSource = source;
         HasHead = true;
     }
 

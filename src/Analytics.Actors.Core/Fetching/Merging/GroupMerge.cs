@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
@@ -40,9 +39,9 @@ internal sealed class GroupMerge
     // The events that an earlier release or pipeline has left in other channels. New events of the same devices must not overtake them.
     private readonly List<OutboxEntry> earlier = [];
     private readonly List<PartitionInput> unpaused = [];
-    private readonly Dictionary<string, int> outOfOrder = new(StringComparer.Ordinal);
+    private readonly OrderChecks checks;
     private MergeInput? overdue;
-    private long checkedMs, progressMs, releasedMs, busySinceMs, newestMs;
+    private long checkedMs, progressMs, releasedMs, busySinceMs;
     private bool isWarm;
     private OrderKey idlePosition;
     private (OrderKey Key, long LoggedMs) awaiting;
@@ -60,6 +59,7 @@ internal sealed class GroupMerge
         Intake = shard.Arrivals.IntakeOf(group);
         Load = load ?? Intake.Load;
         clock = Intake.Clock;
+        checks = new OrderChecks(shard.Outputs, clock);
         brokers = shard.Progress.Brokers;
         inputs = new MergeInputs(group is null ? 0 : nowMs - RecordAge.LiveMs);
         var groups = shard.Settings.Pipeline.Groups;
@@ -138,7 +138,7 @@ internal sealed class GroupMerge
         RestartWaits();
         inputs.StartMs -= byMs;
         progressMs = releasedMs = busySinceMs = checkedMs = nowMs;
-        newestMs = Math.Min(newestMs, nowMs);
+        checks.ClockSetBack(nowMs);
         endMs = null;
         foreach (var input in inputs.All)
         {
@@ -190,7 +190,7 @@ internal sealed class GroupMerge
         if (IsOrdered && !brokers.HasResponded) return WaitReason.Brokers;
         if (inputs.Oldest is not { } input) return IsOrdered ? ReachEnd(nowMs) : WaitReason.None;
         if (overdue is not null && !inputs.IsOverdue(overdue, nowMs)) overdue = null;
-        var mayPassBufferedRecords = brokers.IsInOutage(nowMs) && RecordAge.IsHistory(input.Key.TimeMs, nowMs);
+        var mayPassBufferedRecords = brokers.IsInOutage(nowMs) && !input.Time.IsUntimed && RecordAge.IsHistory(input.Key.TimeMs, nowMs);
         if (IsOrdered && mayPassBufferedRecords) return WaitReason.Brokers;
         if (overdue is not null) input = overdue;
         else if (Awaits(input.Key, inputs.NeededMs(input), nowMs)) return WaitReason.Input;
@@ -198,20 +198,25 @@ internal sealed class GroupMerge
         if (shard.IsTurnOver || shard.Fullness >= fullnessMax) return WaitReason.Capacity;
         if (Intake.IsHeld) return WaitReason.Stations;
 
-        var key = input.Key;
+        if ((input.Time.IsUntimed ? TimeForUntimed(nowMs) : input.Key.TimeMs) is not { } timeMs) return WaitReason.Input;
         var overtakes = overdue is not null && inputs.Overtakes(input);
         if (input is PartitionInput) isWarm = input.IsHeadWarm;
-        if (!input.TryApplyHead(new MergeStep(key, !overtakes && ProvesIdleness(nowMs), overtakes), nowMs)) return WaitReason.Stations;
-        if (IsOrdered && input.HeadTopic is { } topic)
-        {
-            if (key.TimeMs < newestMs - RecordAge.LiveMs) CollectionsMarshal.GetValueRefOrAddDefault(outOfOrder, topic, out _)++;
-            newestMs = Math.Max(newestMs, Math.Min(key.TimeMs, nowMs));
-        }
-
+        var step = new MergeStep(input.Key with { TimeMs = timeMs }, !overtakes && ProvesIdleness(nowMs), overtakes);
+        if (!input.TryApplyHead(step, nowMs)) return WaitReason.Stations;
+        if (IsOrdered) checks.Check(input, nowMs);
         progressMs = nowMs;
         endMs = null;
         inputs.Update(input, nowMs);
         return null;
+    }
+
+    // An untimed record must not move a lagging clock past the backlog. Returns null until it is known whether there is a backlog with times.
+    private long? TimeForUntimed(long nowMs)
+    {
+        if (!clock.IsLagging) return nowMs;
+        var (reachedMs, earliestMs) = (Math.Max(clock.LimitMs, checks.NewestMs), inputs.EarliestMs);
+        if (reachedMs > 0 && earliestMs is not null) return reachedMs;
+        return Awaits(OrderKey.Last, inputs.StartMs, nowMs) ? null : earliestMs ?? nowMs;
     }
 
     // Brings a lagging clock to the node's time, once it is certain that the backlog has ended.
@@ -279,8 +284,7 @@ internal sealed class GroupMerge
         var firedUntilMs = MustCatchUp ? clock.LimitMs : nowMs;
         if (forwards is not null && Intake.Buffered.Count == 0) AppliedUntilMs = Math.Min(Math.Min(inputs.CompleteMs, brokers.LastMs), firedUntilMs);
 
-        foreach (var (topic, count) in outOfOrder) shard.Outputs.Raise(new RecordsOutOfOrder(shard.Id, topic, count));
-        outOfOrder.Clear();
+        checks.Report();
         if (Intake.Results.SkippedCount > 0) shard.Outputs.Raise(new ResultsNotAwaited(shard.Id, Topics, Intake.Results.SkippedCount));
         Intake.Results.SkippedCount = 0;
     }

@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Progress;
+using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Core.Fetching.Merging;
@@ -17,8 +18,11 @@ internal abstract class MergeInput(GroupMerge merge, InputProgress progress)
 
     public OrderKey Key { get; protected set; }
 
-    /// <summary>The topic of the head if it is a record for this shard, or else null.</summary>
-    public string? HeadTopic { get; protected set; }
+    /// <summary>The time of the head. An untimed head has the time 0 in its <see cref="Key"/>.</summary>
+    public ArrivalTime Time { get; protected set; }
+
+    /// <summary>The source partition of the head if it is a record for this shard, or else null.</summary>
+    public TopicPartition? HeadSource { get; protected set; }
 
     public bool IsHeadWarm { get; protected set; }
 
@@ -42,6 +46,9 @@ internal abstract class MergeInput(GroupMerge merge, InputProgress progress)
 
     /// <summary>True if the merge has stopped waiting for the input.</summary>
     public bool IsStalled { get; set; }
+
+    /// <summary>True if the head is a live record or has no time. It then waits only for the records that the shard already knows about.</summary>
+    public bool IsHeadLive => Time.IsUntimed || RecordAge.IsLive(Key.TimeMs, FetchedMs);
 
     public bool IsSkipped => IsStalled || IsStopped;
 

@@ -22,7 +22,10 @@ internal sealed class MergeInputs(long startMs)
 
     public MergeInput? Oldest => heads.Count > 0 ? heads[^1] : null;
 
-    public bool HasRecords => heads.Exists(static input => input.HeadTopic is not null);
+    public bool HasRecords => heads.Exists(static input => input.HeadSource is not null);
+
+    /// <summary>The earliest time that the heads show, or null if none of them has a time or a neighbor with a time.</summary>
+    public long? EarliestMs => heads.Min(static head => head.Time.Ms > 0 ? head.Time.Ms : (long?)null);
 
     public bool HasSkipped => skipped.Count > 0;
 
@@ -49,7 +52,7 @@ internal sealed class MergeInputs(long startMs)
     /// Returns the time up to which the other inputs must be complete for a head. A live record needs no new end offsets: the records that they could
     /// reveal would be live too.
     /// </summary>
-    public long NeededMs(MergeInput head) => RecordAge.IsLive(head.Key.TimeMs, head.FetchedMs) ? StartMs : Math.Max(StartMs, head.LoggedMs);
+    public long NeededMs(MergeInput head) => head.IsHeadLive ? StartMs : Math.Max(StartMs, head.LoggedMs);
 
     /// <summary>Returns a list that contains all inputs which may hold a record.</summary>
     public List<MergeInput> Candidates(long loggedMs) => loggedMs <= StartMs || loggedMs <= IdleCompleteMs() ? behind : All;

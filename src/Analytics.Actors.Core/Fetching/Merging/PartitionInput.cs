@@ -20,7 +20,8 @@ internal sealed class PartitionInput(
     private readonly Queue<(RoutedRun Run, long FetchedMs, long LoggedMs)> runs = new();
     private readonly RunCursor cursor = shard.Arrivals.NewCursor(partition);
     private readonly int rank = shard.Outputs.Clocks.Groups?.RankOf(partition.Topic) ?? 0;
-    private long fetchedUntil, previousMs, requestedMs;
+    private ArrivalTimes times = NewTimes(shard, partition);
+    private long fetchedUntil, requestedMs;
     private int headIndex, nextIndex;
     private bool isBegun, isPausePending;
     private (int Version, bool MayRead) backpressure = (-1, false);
@@ -67,6 +68,8 @@ internal sealed class PartitionInput(
 
     private bool HasUnfetchedRecords => Progress.HasRecordsFrom(fetchedUntil);
 
+    private bool WillGetMore => HasUnfetchedRecords && !IsCutOff(fetchedUntil);
+
     private bool CanWaitWithoutRecords => HasMore && !IsStalled && Merge.Patience.CanWait;
 
     private long Position => Opening is null ? 0 : cursor.Partition.Received;
@@ -74,7 +77,7 @@ internal sealed class PartitionInput(
     /// <summary>Releases the waiting runs, and continues with another opening or with none.</summary>
     public void Reset(SourceOpening? opening)
     {
-        if (Opening is not null && opening?.Incarnation != Opening.Incarnation) previousMs = 0;
+        if (Opening is not null && opening?.Incarnation != Opening.Incarnation) times = NewTimes(shard, partition);
         ReleaseRuns();
         Opening = opening;
     }
@@ -109,29 +112,29 @@ internal sealed class PartitionInput(
         var (run, fetchedMs, loggedMs) = runs.Peek();
         headIndex = HeadIndex(run.Records, nowMs);
         ref readonly var record = ref run.Records[headIndex];
-        if ((Merge.IsOrdered ? TimeOf(record.TimestampMs) : fetchedMs) is not { } timeMs) return;
+        if ((Merge.IsOrdered ? TimeOf(record, fetchedMs) : new ArrivalTime(fetchedMs)) is not { } time) return;
         FetchedMs = fetchedMs;
         LoggedMs = loggedMs;
-        // A slightly later timestamp keeps its order, because this node's clock may be the wrong one.
-        Key = new OrderKey(timeMs - fetchedMs > RecordAge.DeliveryMaxMs ? fetchedMs : timeMs, rank, partition.Partition, record.Offset);
-        HeadTopic = cursor.Offset == record.Offset ? partition.Topic : null;
+        Time = time;
+        Key = new OrderKey(time.IsUntimed ? 0 : time.Ms, rank, partition.Partition, record.Offset);
+        HeadSource = cursor.Offset == record.Offset ? partition : null;
         IsHeadWarm = record.IsWarm;
         HasHead = true;
     }
 
     public override bool TryApplyHead(in MergeStep step, long nowMs)
     {
-        shard.Progress.Imports.Observe(Merge.Intake.Clock, Progress, Key, nowMs);
+        if (!Time.IsUntimed) shard.Progress.Imports.Observe(Merge.Intake.Clock, Progress, Key, nowMs);
         var isLast = headIndex == cursor.Run.Records.Length - 1;
-        if (HeadTopic is not null) shard.Arrivals.OnRecord(cursor, Merge.Intake, step, nowMs);
+        if (HeadSource is not null) shard.Arrivals.OnRecord(cursor, Merge.Intake, step, nowMs);
         else if (!TryPass(step, nowMs)) return false;
-        previousMs = Key.TimeMs;
+        if (!Time.IsUntimed) times.PreviousMs = Time.Ms;
         nextIndex = headIndex + 1;
         if (isLast || (!Merge.IsOrdered && cursor.Offset == RunCursor.None))
         {
             Finish(nowMs);
         }
-        else if (HeadTopic is not null && !isPausePending)
+        else if (HeadSource is not null && !isPausePending)
         {
             isPausePending = true;
             Merge.PauseLater(this);
@@ -161,6 +164,8 @@ internal sealed class PartitionInput(
         requestedMs = 0;
     }
 
+    private static ArrivalTimes NewTimes(Shard shard, TopicPartition partition) => new(shard.Settings.Pipeline.HasEstimatedOrder(partition.Topic));
+
     // At the end of a backlog, the records of other shards are heads too. Without them, the time since this shard's last record would look like a gap.
     private int HeadIndex(ReadOnlySpan<LogRecord> records, long nowMs)
     {
@@ -171,37 +176,29 @@ internal sealed class PartitionInput(
     }
 
     // Returns null if the time depends on records or on an end offset that the shard has yet to receive.
-    private long? TimeOf(long timestamp)
+    private ArrivalTime? TimeOf(in LogRecord record, long fetchedMs)
     {
         if (Progress.Last is null && !IsStalled) return null;
-        var timeMs = RecordTimestamp.Read(timestamp);
         // Records from before the clock are late, so they prove nothing about this record.
-        if (Merge.Intake.Clock is { IsLagging: true } clock) previousMs = Math.Max(previousMs, clock.StoredMs);
-        return ArrivalEstimate.Continues(timeMs, previousMs) ? timeMs : Estimate(timeMs);
+        if (Merge.Intake.Clock is { IsLagging: true } clock) times.LateBeforeMs = clock.StoredMs;
+        var time = times.FindAlone(record, fetchedMs) ?? times.Find(record, fetchedMs, RecordsAfterHead(), WillGetMore);
+        if (time is null) changed(this, 0);
+        return time;
     }
 
-    private long? Estimate(long timeMs)
+    private IEnumerable<LogRecord> RecordsAfterHead()
     {
-        Span<long> following = stackalloc long[ArrivalEstimate.Witnesses];
-        var count = 0;
-        var index = headIndex + 1;
-        var from = 0L;
+        var (index, from) = (headIndex + 1, 0L);
         foreach (var (run, _, _) in runs)
         {
             // Runs can overlap, because a fetch may go back for another shard.
-            for (var records = run.Records; index < records.Length && count < following.Length; index++)
-                if (records[index].Offset >= from) following[count++] = RecordTimestamp.Read(records[index].TimestampMs);
-            if (count == following.Length) break;
-            index = 0;
-            from = run.To;
+            for (; index < run.Records.Length; index++)
+                if (run.Records[index].Offset >= from) yield return run.Records[index];
+            (index, from) = (0, run.To);
         }
-
-        var isCutOff = fetchedUntil >= Opening!.Barrier || IsStalled;
-        var willGetMore = HasUnfetchedRecords && !isCutOff;
-        if (count == following.Length || !willGetMore) return ArrivalEstimate.Of(timeMs, previousMs, following[..count]) ?? long.MaxValue;
-        changed(this, 0);
-        return null;
     }
+
+    private bool IsCutOff(long offset) => IsStalled || offset >= Opening?.Barrier;
 
     private void Finish(long nowMs)
     {

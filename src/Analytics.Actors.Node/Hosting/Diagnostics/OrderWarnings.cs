@@ -21,8 +21,9 @@ internal sealed class OrderWarnings(ILogger logger, NodeMetrics metrics, TimePro
 
     public void Add(RecordsOutOfOrder records)
     {
-        metrics.RecordsOutOfOrder(records.Topic, records.Count);
-        if (TryBeginInterval(nameof(RecordsOutOfOrder), records.Topic, OutOfOrderInterval)) logger.RecordsOutOfOrder(records.Topic);
+        var (topic, partition) = records.Partition;
+        metrics.RecordsOutOfOrder(topic, records.Count);
+        if (TryBeginInterval(nameof(RecordsOutOfOrder), topic, OutOfOrderInterval)) logger.RecordsOutOfOrder(topic, partition);
     }
 
     public void Add(ResultsNotAwaited results)

@@ -87,7 +87,7 @@ public sealed class TimeOrderTests
 
         node.Leaderless.Clear();
         node.AdvanceWithEnds(2_000);
-        node.Events.OfType<RecordsOutOfOrder>().ShouldHaveSingleItem().Topic.ShouldBe("PRICES");
+        node.Events.OfType<RecordsOutOfOrder>().ShouldHaveSingleItem().Partition.ShouldBe(SecondPrices);
         node.Core.WaitsOf(node.Shard.Id).ShouldBeEmpty();
     }
 
@@ -117,9 +117,9 @@ public sealed class TimeOrderTests
     [InlineData(1)]
     [InlineData(7)]
     [InlineData(500)]
-    public void A_clock_that_is_an_hour_ahead_delays_neither_a_backlog_nor_live_traffic(int runLength)
+    public void With_an_estimated_order_a_clock_that_is_an_hour_ahead_delays_neither_a_backlog_nor_live_traffic(int runLength)
     {
-        var node = Stopped(runLength: runLength);
+        var node = Stopped(runLength: runLength, readings: """ "order": "estimated", """);
         WriteHours(node, minute =>
         {
             if (minute % 50 == 25) node.Write("READINGS", """{"stationId":"ahead"}""", timestampMs: Past + (minute * Minute) + Hour);
@@ -154,7 +154,8 @@ public sealed class TimeOrderTests
     [InlineData(10_000, 220)]
     public void A_blocked_module_holds_only_its_own_group_within_both_limits(int callsMax, long bytesMax)
     {
-        var node = Stopped(callsMax: callsMax, bytesMax: bytesMax).Hold("m");
+        // Two runs are buffered while the station is loaded, and the size of their calls is known only afterwards.
+        var node = Stopped(runLength: 5, callsMax: callsMax, bytesMax: bytesMax).Hold("m");
         WriteHours(node);
         node.Restart();
         node.AdvanceWithEnds(20_000);
@@ -210,10 +211,11 @@ public sealed class TimeOrderTests
         return node;
     }
 
-    private static CoreNode Stopped(string prices = "", int runLength = 10, int callsMax = 10_000, long bytesMax = long.MaxValue, string requires = "any")
+    private static CoreNode Stopped(
+        string prices = "", int runLength = 10, int callsMax = 10_000, long bytesMax = long.MaxValue, string requires = "any", string readings = "")
     {
         var node = new CoreNode($$"""
-            { "topics": { "PRICES": { {{prices}} "fields": ["price"] }, "READINGS": { "fields": ["hour"] }, "OTHER": {} },
+            { "topics": { "PRICES": { {{prices}} "fields": ["price"] }, "READINGS": { {{readings}} "fields": ["hour"] }, "OTHER": {} },
               "modules": { "m": { "topics": ["PRICES", "READINGS"], "requires": "{{requires}}", "trigger": { "event": ["READINGS"] } },
                            "other": { "topics": ["OTHER"] } } }
             """, new CoreNodeOptions

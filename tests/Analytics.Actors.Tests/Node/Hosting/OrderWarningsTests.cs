@@ -32,7 +32,7 @@ public sealed class OrderWarningsTests
             time.Advance(TimeSpan.FromMinutes(minutes));
             foreach (var shard in Enumerable.Range(0, 4).Select(number => new ShardId(number)))
             {
-                observer.OnEvents([new RecordsOutOfOrder(shard, "A", 3), new RecordsOutOfOrder(shard, "B", 1)], 0);
+                observer.OnEvents([new RecordsOutOfOrder(shard, new("A", 0), 3), new RecordsOutOfOrder(shard, new("B", 2), 1)], 0);
                 observer.OnEvents([new ResultsNotAwaited(shard, ["A", "B"], 2), new InputStalled(shard, "A[0]")], 0);
             }
 

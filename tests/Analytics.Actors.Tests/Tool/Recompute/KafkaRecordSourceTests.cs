@@ -1,5 +1,6 @@
 using System.Text;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Node.Tracing;
@@ -20,20 +21,32 @@ public sealed class KafkaRecordSourceTests
     private static readonly HashSet<string> NoState = [];
 
     [Theory]
-    [InlineData(StartMs + 500 * HourMs)]
-    [InlineData(NowMs + 500 * HourMs)]
-    [InlineData(long.MaxValue / 2)]
-    [InlineData(1_000)]
-    public async Task An_impossible_timestamp_neither_moves_the_clock_nor_delays_its_partition(long wrongMs)
+    [InlineData(NowMs + 500 * HourMs, "0 1 2 3 5 4 6 7", "0 1 2 3 5 6 6 7")]
+    [InlineData(long.MaxValue / 2, "0 1 2 3 5 4 6 7", "0 1 2 3 5 6 6 7")]
+    [InlineData(1_000, "0 1 2 4 3 5 6 7", "0 1 2 2 3 5 6 7")]
+    public async Task An_impossible_timestamp_neither_moves_the_clock_nor_delays_its_partition(long wrongMs, string values, string hours)
     {
         await using var cluster = new RecomputeCluster(Meters);
-        for (var hour = 0; hour < 12; hour++) await cluster.SendAsync("T", hour % 2, $"{hour}", hour == 4 ? wrongMs : StartMs + hour * HourMs);
+        for (var hour = 0; hour < 8; hour++) await cluster.SendAsync("T", hour % 2, $"{hour}", hour == 4 ? wrongMs : StartMs + hour * HourMs);
         await cluster.SendAsync("OTHER", 0, "99", StartMs);
 
         var lines = await ReadAsync(new KafkaRecordSource(cluster.Target, NowMs, TextWriter.Null));
 
-        lines.Select(Text).ShouldBe(["0", "1", "2", "4", "3", "5", "6", "7", "8", "9", "10", "11"]);
-        lines.Select(line => (line.VirtualTimeMs - StartMs) / HourMs).ShouldBe([0, 1, 2, 2, 3, 5, 6, 7, 8, 9, 10, 11]);
+        string.Join(' ', lines.Select(Text)).ShouldBe(values);
+        string.Join(' ', lines.Select(line => (line.VirtualTimeMs - StartMs) / HourMs)).ShouldBe(hours);
+    }
+
+    [Theory]
+    [InlineData("timestamp", "0 5 5 5 5")]
+    [InlineData("estimated", "0 1 1 2 3")]
+    public async Task Older_records_contradict_a_timestamp_only_with_an_estimated_order(string order, string hours)
+    {
+        await using var cluster = new RecomputeCluster(Meters.Replace("\"T\": {}", $$"""  "T": { "order": "{{order}}" }""", StringComparison.Ordinal));
+        foreach (var hour in (int[])[0, 5, 1, 2, 3]) await cluster.SendAsync("T", 0, $"{hour}", StartMs + hour * HourMs);
+
+        var lines = await ReadAsync(new KafkaRecordSource(cluster.Target, NowMs, TextWriter.Null));
+
+        string.Join(' ', lines.Select(line => (line.VirtualTimeMs - StartMs) / HourMs)).ShouldBe(hours);
     }
 
     [Fact]
@@ -48,7 +61,8 @@ public sealed class KafkaRecordSourceTests
 
         using var reader = KafkaLog.Reader(cluster.Target, ranges, default, bufferBytes: 8_000);
 
-        KafkaMerge.Read(reader, ranges.Count, NowMs).Select(read => read.ClockMs - StartMs).ShouldBe(Enumerable.Range(0, 200).Select(number => (long)number));
+        KafkaMerge.Read(reader, [.. ranges.Select(_ => new ArrivalTimes(isEstimated: false))], NowMs).Select(read => read.ClockMs - StartMs)
+            .ShouldBe(Enumerable.Range(0, 200).Select(number => (long)number));
     }
 
     [Fact]

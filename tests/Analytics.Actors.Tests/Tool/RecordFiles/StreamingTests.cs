@@ -3,6 +3,7 @@ using System.Text.Json;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Texts;
 using Analytics.Actors.Node.Tracing;
+using Analytics.Actors.Tests.Core.Pipeline;
 using Analytics.Actors.Tool.RecordFiles;
 
 namespace Analytics.Actors.Tests.Tool.RecordFiles;
@@ -115,14 +116,18 @@ public sealed class StreamingTests
         new JsonValues(input, "in", "", Limit).Values().First().Bytes.Length.ShouldBe(value.Length - 1);
     }
 
-    [Fact]
-    public void Timestamps_far_ahead_do_not_move_the_clock_even_if_the_evidence_comes_much_later()
+    [Theory]
+    [InlineData("estimated", 86_400_000, true)]
+    [InlineData("timestamp", 60_000, true)]
+    [InlineData("timestamp", 86_400_000, false)]
+    public void Only_suspect_timestamps_are_replaced_even_if_the_evidence_comes_much_later(string order, long ageMs, bool isReplaced)
     {
         const long StartMs = 1_700_000_000_000;
+        var pipeline = PipelineFiles.Valid($$"""{ "topics": { "T": { "order": "{{order}}" } }, "modules": { "m": { "topics": ["T"] } } }""");
         var lines = Enumerable.Range(0, 5000).Select(index =>
             new RecordedLine(index, "T", []) { TimestampMs = StartMs + index + (index is >= 10 and < 4000 ? 7_200_000 : 0) });
-        RecordClock.Apply(lines).Select(line => line.VirtualTimeMs - StartMs)
-            .ShouldBe(Enumerable.Range(0, 5000).Select(index => index is >= 10 and < 4000 ? 4000L : index));
+        RecordClock.Apply(pipeline, lines, StartMs + ageMs).Select(line => line.VirtualTimeMs - StartMs)
+            .ShouldBe(Enumerable.Range(0, 5000).Select(index => index is < 10 or >= 4000 ? index : isReplaced ? 4000L : index + 7_200_000));
     }
 
     // The input counts as endless, because a reader that takes twice the limit fails the test.

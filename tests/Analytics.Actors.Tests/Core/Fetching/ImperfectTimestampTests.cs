@@ -1,0 +1,113 @@
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Outputs;
+using static Analytics.Actors.Tests.Core.Fetching.JoinNode;
+
+namespace Analytics.Actors.Tests.Core.Fetching;
+
+/// <summary>Checks backlogs whose timestamps do not show the order of arrival.</summary>
+public sealed class ImperfectTimestampTests
+{
+    private const long None = -1;
+
+    public static TheoryData<int> RunLengths => [1, 7, 500];
+
+    [Theory]
+    [InlineData(1, 12_000)]
+    [InlineData(500, 12_000)]
+    [InlineData(7, 3 * Hour)]
+    public void A_late_producer_does_not_move_the_punctual_records_of_its_partition(int runLength, long lateMs)
+    {
+        var node = Stopped(runLength);
+        node.WriteHours(timeMs =>
+        {
+            for (var count = 0; count < 8; count++) node.Reading(0, timeMs - lateMs, $"far{count}");
+        });
+        node.Restart();
+        node.RightJoins().ShouldBe(36);
+        node.Events.OfType<RecordsOutOfOrder>().Select(records => records.Partition).Distinct().ShouldBe([new TopicPartition("READINGS", 0)]);
+    }
+
+    [Theory]
+    [MemberData(nameof(RunLengths))]
+    public void A_fast_clock_is_reported_unless_the_order_is_estimated(int runLength)
+    {
+        var node = Stopped(runLength);
+        node.WriteHours(timeMs =>
+        {
+            if (timeMs == Past + 1_000) node.Reading(0, timeMs + (2 * Hour), "ahead");
+        });
+        node.Restart();
+        node.Events.OfType<RecordsOutOfOrder>().Sum(records => records.Count).ShouldBe(11);
+    }
+
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(1, 20)]
+    [InlineData(7, 20)]
+    [InlineData(500, 20)]
+    public void Timestamps_in_the_future_do_not_hold_their_partition(int runLength, int count)
+    {
+        var node = Stopped(runLength);
+        node.WriteHours(timeMs =>
+        {
+            for (var left = count; left > 0 && timeMs < Past + Hour; left--) node.Reading(0, CoreNode.StartMs + (1_000 * Hour), "ahead");
+        });
+        node.Restart();
+        node.RightJoins().ShouldBe(36);
+        node.Events.OfType<RecordsOutOfOrder>().ShouldBeEmpty();
+    }
+
+    [Theory]
+    [MemberData(nameof(RunLengths))]
+    public void The_newest_records_of_a_fast_clock_stay_at_the_end_of_a_backlog(int runLength)
+    {
+        var node = Stopped(runLength);
+        node.Price(0, Past);
+        for (var count = 0; count < 20; count++) node.Price(1, CoreNode.StartMs + (10 * Minute));
+        node.Reading(0, Past + Hour);
+        node.Restart();
+        node.RightJoins().ShouldBe(1);
+    }
+
+    [Theory]
+    [InlineData(1, None)]
+    [InlineData(7, None)]
+    [InlineData(500, None)]
+    public void A_table_without_timestamps_gets_the_earliest_time(int runLength, long timestamp)
+    {
+        var node = Stopped(runLength, prices: """ "ttl": "90min", """);
+        for (var count = 0; count < 20; count++) node.Price(0, timestamp);
+        for (var hour = 0; hour < 3; hour++) node.Reading(0, Past + (hour * Hour));
+        node.Restart();
+        node.Joins().Select(call => ((int?)call.Input["price"], call.Call.Input.TimeMs)).ShouldBe([(0, Past), (0, Past + Hour), (null, Past + (2 * Hour))]);
+        node.Events.OfType<RecordsOutOfOrder>().ShouldBeEmpty();
+    }
+
+    [Theory]
+    [MemberData(nameof(RunLengths))]
+    public void A_record_without_a_timestamp_follows_its_predecessor(int runLength)
+    {
+        var node = Stopped(runLength);
+        node.Reading(0, None);
+        node.WriteHours(timeMs => node.Reading((int)((timeMs - Past) / Hour), None));
+        node.Restart();
+        node.RightJoins().ShouldBe(72);
+        node.Joins()[0].Call.Input.TimeMs.ShouldBe(Past);
+        node.Joins().Skip(1).Chunk(2).ShouldAllBe(pair => pair[0].Call.Input.TimeMs == pair[1].Call.Input.TimeMs);
+    }
+
+    [Fact]
+    public void Topics_without_any_timestamp_use_the_time_of_the_node()
+    {
+        var node = Stopped();
+        node.Reading(0, None);
+        node.Restart();
+        node.Crash();
+        node.Advance(Hour);
+        node.Reading(1, None);
+        node.Restart();
+        node.AdvanceWithEnds(Minute);
+        node.Produce("READINGS", """{"stationId":"S1"}""", timestampMs: None);
+        node.Joins().Select(call => call.Call.Input.TimeMs - CoreNode.StartMs).ShouldBe([0, Hour, Hour + Minute]);
+    }
+}
