@@ -333,7 +333,7 @@ internal sealed class BatchRegister(
         {
             if (!settings.Pipeline.Modules.TryGetValue(addition.Module, out var module)) continue;
             // If the record has no timestamp, this time has not been checked against the clock yet.
-            if (addition.StartMs - nowMs > settings.AheadMaxMsOf(source.Topic)) continue;
+            if (addition.StartMs - Math.Max(nowMs, settings.OfflineRealTimeMs) > settings.AheadMaxMsOf(source.Topic)) continue;
             var clock = ClockOf(addition.Module, source.Topic, nowMs);
             if (!moved.Contains(clock)) moved.Add(clock);
             var pending = new PendingBatch(EventWindow.BatchId(source.Topic, addition.StartMs), source, manifest.Offset, addition.StartMs);

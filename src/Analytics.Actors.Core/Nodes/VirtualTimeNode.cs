@@ -37,7 +37,8 @@ internal abstract class VirtualTimeNode
     /// </param>
     /// <param name="divertsViewItems">True to pass the items of OCPP views to the observer as <see cref="ViewItemDiverted"/>. Windows stay
     /// empty.</param>
-    protected VirtualTimeNode(PipelineConfiguration pipeline, long startMs, int shards, bool skipsIdleWork, bool divertsViewItems)
+    /// <param name="realTimeMs">The real time if the records are a backlog. With 0, they are live traffic at the virtual time.</param>
+    protected VirtualTimeNode(PipelineConfiguration pipeline, long startMs, int shards, bool skipsIdleWork, bool divertsViewItems, long realTimeMs = 0)
     {
         this.skipsIdleWork = skipsIdleWork;
         // A local result is already in its station's window. Reading it back would only take the offset of another producer's record.
@@ -48,7 +49,7 @@ internal abstract class VirtualTimeNode
         settings = new ShardSettings
         {
             Pipeline = pipeline, Group = "trace", ShardCount = shards, StoreId = StoreId, DetailedEvents = true,
-            DivertsViewItems = divertsViewItems,
+            DivertsViewItems = divertsViewItems, OfflineRealTimeMs = realTimeMs,
         }.WithoutStore();
         // Outputs are committed at once, so that effects appear together with their cause.
         core = new NodeCore(

@@ -37,7 +37,7 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     public RecentOutcomes Recent { get; } = new();
 
     /// <summary>The clocks that time the shard's module inputs and forwarded events.</summary>
-    public GroupClocks Clocks { get; } = new(settings.ReportsLogEnds ? settings.Pipeline.Groups : null);
+    public GroupClocks Clocks { get; } = new(settings.ReportsLogEnds ? settings.Pipeline.Groups : null, settings.OfflineRealTimeMs);
 
     /// <summary>True if outputs wait to be sent, which makes the next checkpoint urgent.</summary>
     public bool IsWaiting => outcomes.Count > 0 || manifests.Count > 0 || forwarded.Count > 0 || Outbox.IsWaiting;

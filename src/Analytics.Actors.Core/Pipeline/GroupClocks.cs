@@ -8,10 +8,11 @@ internal sealed class GroupClocks
     private readonly Dictionary<string, GroupClock> byModule = new(StringComparer.Ordinal);
 
     /// <param name="groups">Null if the host supplies the records in order. All windows then use the node's time.</param>
-    public GroupClocks(TopicGroups? groups)
+    /// <param name="offlineRealTimeMs">See <see cref="GroupClock"/>.</param>
+    public GroupClocks(TopicGroups? groups, long offlineRealTimeMs)
     {
         Groups = groups;
-        All = [.. Enumerable.Range(0, 1 + (groups?.All.Count ?? 0)).Select(index => new GroupClock(index))];
+        All = [.. Enumerable.Range(0, 1 + (groups?.All.Count ?? 0)).Select(index => new GroupClock(index, offlineRealTimeMs))];
     }
 
     public TopicGroups? Groups { get; }

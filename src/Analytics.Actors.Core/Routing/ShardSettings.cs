@@ -49,6 +49,9 @@ internal sealed record ShardSettings
     /// </summary>
     public long TimestampAheadMaxMs { get; init; } = 3_600_000;
 
+    /// <summary>The real time of an offline run, with which it judges whether an event time is in the future. 0 on a real node.</summary>
+    public long OfflineRealTimeMs { get; init; }
+
     /// <summary>The known record size limits of topics that have a lower limit.</summary>
     public IReadOnlyDictionary<string, int> TopicBytesMax { get; init; } = new Dictionary<string, int>();
 

@@ -18,7 +18,8 @@ namespace Analytics.Actors.Core.Times;
 /// Invariant: the clock goes back only with the node's clock. A record that is older than the clock has arrived late.
 /// </remarks>
 /// <param name="index">The position among the clocks of the shard. Clock 0 belongs to no group and always has the node's time.</param>
-internal sealed class GroupClock(int index)
+/// <param name="offlineRealTimeMs">The real time of an offline run, whose node has a virtual time. 0 on a real node.</param>
+internal sealed class GroupClock(int index, long offlineRealTimeMs = 0)
 {
     /// <summary>How long the clock runs without contact to the brokers. Then it stops, because a backlog may be building up.</summary>
     public const long LeaseMs = 10_000;
@@ -51,6 +52,9 @@ internal sealed class GroupClock(int index)
 
     /// <summary>The clock's time at the first record of the current backlog, or 0 if there is no backlog.</summary>
     public long BacklogFromMs { get; private set; }
+
+    /// <summary>The real time when the clock was last observed. Only a later time is in the future.</summary>
+    public long RealTimeMs { get => Math.Max(field, offlineRealTimeMs); private set; }
 
     /// <summary>The key of the last record or timer that the merge has applied in order.</summary>
     public OrderKey Position { get; private set; }
@@ -86,6 +90,7 @@ internal sealed class GroupClock(int index)
     /// <summary>Changes the state if the clock has begun or ceased to lag.</summary>
     public void Observe(long nowMs)
     {
+        RealTimeMs = nowMs;
         var isCurrent = RecordAge.IsLive(LimitMs, nowMs);
         if (isCurrent) BacklogFromMs = 0;
         State = (State, isCurrent) switch

@@ -13,7 +13,8 @@ using Analytics.Actors.Core.Windows.Values;
 namespace Analytics.Actors.Core.Windows;
 
 /// <summary>The configuration, buffers and helpers that the windows of one topic share across all stations of a shard.</summary>
-internal sealed class WindowContext(TopicConfiguration topic, LocalClock clock, long aheadMaxMs, ItemPool pool, StateWriter writer)
+internal sealed class WindowContext(
+    TopicConfiguration topic, LocalClock clock, long aheadMaxMs, ItemPool pool, StateWriter writer, GroupClock? groupClock = null)
 {
     private GridRows? rows;
     private PeriodAxis? axis;
@@ -27,13 +28,13 @@ internal sealed class WindowContext(TopicConfiguration topic, LocalClock clock, 
     public WindowPlan Plan { get; } = WindowPlan.For(topic);
 
     /// <summary>The validator for the times of the items that are being applied.</summary>
-    public EventTimeValidator Times { get; } = new(clock, topic.TtlMs, aheadMaxMs);
+    public EventTimeValidator Times { get; } = new(clock, topic.TtlMs, aheadMaxMs, groupClock);
 
     /// <summary>The topic's time zone.</summary>
     public LocalClock Clock => clock;
 
     /// <summary>The clock that supplies the current time to the topic's windows.</summary>
-    public GroupClock GroupClock { get; init; } = new(0);
+    public GroupClock GroupClock { get; } = groupClock ?? new(0);
 
     /// <summary>The axis of a grid's periods, in the time zone of the current station event.</summary>
     public PeriodAxis Axis =>
@@ -46,7 +47,7 @@ internal sealed class WindowContext(TopicConfiguration topic, LocalClock clock, 
 
     /// <summary>The context for the entries within one span. It applies only to the context of an event-time window.</summary>
     public WindowContext SpanEntries =>
-        spanEntries ??= new WindowContext(OfSpan(topic), clock, aheadMaxMs, pool, Writer) { Cursor = Cursor };
+        spanEntries ??= new WindowContext(OfSpan(topic), clock, aheadMaxMs, pool, Writer, groupClock) { Cursor = Cursor };
 
     /// <summary>The modules that a record of the topic triggers, directly or through the outputs of other modules.</summary>
     public ExecutionPlan ExecutionPlan { get; init; } = ExecutionPlan.None;
@@ -176,11 +177,10 @@ internal sealed class WindowContexts(
 
     public WindowContext Of(TopicConfiguration topic)
     {
-        if (!contexts.TryGetValue(topic, out var context))
-            contexts.Add(topic, context = new WindowContext(topic, topic.TimeZone ?? timeZone, topic.AheadMaxMs ?? aheadMaxMs, pool, Writer)
+        if (contexts.TryGetValue(topic, out var context)) return context;
+        contexts.Add(topic, context = new WindowContext(topic, topic.TimeZone ?? timeZone, topic.AheadMaxMs ?? aheadMaxMs, pool, Writer, clocks?.Of(topic))
         {
             Cursor = Cursor,
-            GroupClock = clocks?.Of(topic) ?? new GroupClock(0),
             ExecutionPlan = planOf?.Invoke(topic) ?? ExecutionPlan.None,
             Spans = spans?.Values.Where(span => PipelineRules.ParseSpanName(span.Name).Topic == topic.Name).ToArray() ?? [],
         });

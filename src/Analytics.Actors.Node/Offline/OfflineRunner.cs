@@ -22,11 +22,11 @@ internal sealed class OfflineRunner : VirtualTimeNode
     private readonly PipelineConfiguration pipeline;
     private readonly IOfflineObserver observer;
 
-    /// <inheritdoc cref="VirtualTimeNode(PipelineConfiguration, long, int, bool, bool)"/>
+    /// <inheritdoc cref="VirtualTimeNode(PipelineConfiguration, long, int, bool, bool, long)"/>
     public OfflineRunner(
         PipelineConfiguration pipeline, IOfflineObserver observer, long startMs, int shards = 1, bool skipsIdleWork = false,
-        bool divertsViewItems = false)
-        : base(pipeline, startMs, shards, skipsIdleWork, divertsViewItems)
+        bool divertsViewItems = false, long realTimeMs = 0)
+        : base(pipeline, startMs, shards, skipsIdleWork, divertsViewItems, realTimeMs)
     {
         this.pipeline = pipeline;
         this.observer = observer;

@@ -25,12 +25,13 @@ internal static class TraceFile
     }
 
     /// <summary>Runs lines that have already been parsed.</summary>
+    /// <param name="isLive">True to run the lines as live traffic, which knows nothing about later times and records.</param>
     public static void Run(
         PipelineConfiguration pipeline, IReadOnlyDictionary<string, IModule> modules, string file, IReadOnlyList<RecordedLine> read, TextWriter output,
-        int shards = 1, long settleMs = 0)
+        int shards = 1, long settleMs = 0, bool isLive = false)
     {
-        var lines = RecordClock.Apply(pipeline, [.. RecordDefaults.Apply(pipeline, file, read)], DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
-        RunTimed(pipeline, modules, file, lines, output, shards, settleMs);
+        var lines = RecordClock.Apply(pipeline, [.. RecordDefaults.Apply(pipeline, file, read)], RealTimeMs(isLive));
+        RunTimed(pipeline, modules, file, lines, output, shards, settleMs, isLive: isLive);
     }
 
     /// <summary>Runs lines that have their metadata and their virtual time. The lines are enumerated more than once.</summary>
@@ -39,14 +40,15 @@ internal static class TraceFile
     public static void RunTimed(
         PipelineConfiguration pipeline, IReadOnlyDictionary<string, IModule> modules, string file, IEnumerable<RecordedLine> lines, TextWriter output,
         int shards = 1, long settleMs = 0, OfflineSummary? summary = null, Action? before = null, Func<IOfflineObserver, IOfflineObserver>? decorate = null,
-        CancellationToken cancellation = default)
+        bool isLive = false, CancellationToken cancellation = default)
     {
         var byHand = lines.Where(line => line.Outcome is not null).Select(line => Text(line.Outcome!.Value, "module", Where(line)))
             .ToHashSet(StringComparer.Ordinal);
         var startMs = lines.Select(line => line.VirtualTimeMs).FirstOrDefault(time => time != RecordTimestamp.None);
         var buffer = new ArrayBufferWriter<byte>(4096);
         var observer = new TraceObserver(pipeline, modules, byHand, fields => Write(buffer, output, fields), cancellation);
-        var runner = new OfflineRunner(pipeline, decorate?.Invoke(observer) ?? summary?.Watch(observer) ?? observer, startMs, shards);
+        var runner = new OfflineRunner(
+            pipeline, decorate?.Invoke(observer) ?? summary?.Watch(observer) ?? observer, startMs, shards, realTimeMs: RealTimeMs(isLive));
         foreach (var line in lines)
         {
             before?.Invoke();
@@ -60,6 +62,8 @@ internal static class TraceFile
 
         string Where(RecordedLine line) => $"{file}:{line.Line}";
     }
+
+    private static long RealTimeMs(bool isLive) => isLive ? 0 : DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 
     private static void Write(ArrayBufferWriter<byte> buffer, TextWriter output, IReadOnlyList<(string Name, object Value)> fields)
     {

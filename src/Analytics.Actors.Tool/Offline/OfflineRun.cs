@@ -34,7 +34,8 @@ internal static class OfflineRun
                 cancellation.ThrowIfCancellationRequested();
                 var timeMs = line.VirtualTimeMs;
                 runner ??= new OfflineRunner(
-                    past.Pipeline, watched, Math.Max(0, timeMs), skipsIdleWork: true, divertsViewItems: past.DivertsViewItems);
+                    past.Pipeline, watched, Math.Max(0, timeMs), skipsIdleWork: true, divertsViewItems: past.DivertsViewItems,
+                    realTimeMs: DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
                 runner.AdvanceTo(timeMs);
                 summary.Line = line.Line;
                 line.ApplyTo(runner);

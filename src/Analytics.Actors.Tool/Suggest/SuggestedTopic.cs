@@ -109,7 +109,7 @@ internal sealed record SuggestedTopic(
             readers.Find(reader => reader.Declaration == states.Name)!.UntilMs = tried.Max(record => record.TimestampMs);
         using var deadLetters = new DeadLetters();
         TraceFile.Run(pipeline, readers.ToDictionary(reader => reader.Name, reader => (IModule)reader), topic, tried, deadLetters,
-            settleMs: topics.Exists(declared => declared.TriggersOnPeriod) ? PeriodSettleMs : SettleMs);
+            settleMs: topics.Exists(declared => declared.TriggersOnPeriod) ? PeriodSettleMs : SettleMs, isLive: true);
         foreach (var (declaration, declared) in declarations.Zip(topics))
         {
             var rejected = deadLetters.Of(declared.Name);

@@ -4,13 +4,14 @@ using static Analytics.Actors.Core.Times.Milliseconds;
 namespace Analytics.Actors.Core.Windows.Validation;
 
 /// <summary>
-/// Validates the event times of the items in a station event. A time that is too far ahead of the shard's clock is treated as wrong. An
+/// Validates the event times of the items in a station event. A time that is too far ahead of the real time is treated as wrong. An
 /// ambiguous local time is resolved from the neighbouring items or the record timestamp. The instance is reused, and the caller collects
 /// its warnings after each station event.
 /// </summary>
-internal sealed class EventTimeValidator(LocalClock clock, long? ttlMs, long aheadMaxMs)
+/// <param name="groupClock">Supplies the real time. If null, the time of each station event is the real time.</param>
+internal sealed class EventTimeValidator(LocalClock clock, long? ttlMs, long aheadMaxMs, GroupClock? groupClock = null)
 {
-    private long recordMs, nowMs;
+    private long recordMs, nowMs, realMs;
     private long? beforeMs;
 
     /// <summary>The time zone for times without one: the topic's zone, or the station's own.</summary>
@@ -41,6 +42,7 @@ internal sealed class EventTimeValidator(LocalClock clock, long? ttlMs, long ahe
     {
         recordMs = recordTimeMs;
         nowMs = clockMs;
+        realMs = Math.Max(clockMs, groupClock?.RealTimeMs ?? 0);
         beforeMs = null;
     }
 
@@ -81,6 +83,8 @@ internal sealed class EventTimeValidator(LocalClock clock, long? ttlMs, long ahe
         if (time is not { } own) return Math.Min(recordMs, nowMs);
         var utcMs = UtcOf(own);
         if (IsAhead(utcMs)) WarnAhead(utcMs);
+        // A past time that exceeds the allowed skew shows that the record arrived later than its timestamp says.
+        else if (utcMs - nowMs > aheadMaxMs) return Math.Min(utcMs, realMs);
         return Math.Min(utcMs, nowMs);
     }
 
@@ -106,8 +110,8 @@ internal sealed class EventTimeValidator(LocalClock clock, long? ttlMs, long ahe
         return IsAhead(utcMs) ? nowMs : utcMs;
     }
 
-    /// <summary>True if the time is further ahead of the clock than the configured limit allows.</summary>
-    public bool IsAhead(long utcMs) => utcMs - nowMs > aheadMaxMs;
+    /// <summary>True if the time is further ahead of the real time than the configured limit allows.</summary>
+    public bool IsAhead(long utcMs) => utcMs - realMs > aheadMaxMs;
 
     /// <summary>Returns true, and counts a warning, if an entry with this time has already exceeded the topic's TTL.</summary>
     public bool IsTooOld(long utcMs)
