@@ -99,6 +99,9 @@ internal sealed record PipelineConfiguration
     /// <summary>True if new data in the topic triggers the module.</summary>
     public bool Triggers(string topic, ModuleConfiguration module) => Topics[topic].Triggers && module.IsTriggeredBy(topic);
 
+    /// <summary>True if the records of a topic cause calls of a module, at once or when their event-time window closes.</summary>
+    public bool Calls(string topic, ModuleConfiguration module) => Triggers(topic, module) || module.SpanTopics.Contains(topic);
+
     /// <summary>
     /// The topics that nodes consume. An output topic is included only if an enabled module depends on it, and either other producers write
     /// to it or its results cannot be applied locally.

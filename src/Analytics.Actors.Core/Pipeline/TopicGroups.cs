@@ -37,8 +37,8 @@ internal sealed class TopicGroups
         // The timestamp of an upload is the time at which it was produced, so the pipeline's own uploads would wait for the whole backlog.
         ordered = [.. pipeline.SourceTopics.Where(topic => topic.Order != RecordOrder.Arrival && !IsOwnUpload(topic)).Select(topic => topic.Name)];
         var lookups = pipeline.DeviceWindows.Values.Where(window => window.Lookup is not null).ToList();
-        var declarations = pipeline.Topics.Values.OrderBy(topic => topic.Scope != TopicScope.Global).ThenBy(topic => topic.Triggers);
-        foreach (var topic in lookups.Where(lookup => lookup.Source is not null).Concat(declarations)) ranks.TryAdd(topic.SourceName, ranks.Count + 1);
+        var sources = pipeline.Topics.Values.GroupBy(topic => topic.SourceName).OrderBy(source => TieOrderOf([.. source])).Select(source => source.Key);
+        foreach (var source in lookups.Select(lookup => lookup.Source).OfType<string>().Concat(sources)) ranks.TryAdd(source, ranks.Count + 1);
 
         var ofDevices = lookups.SelectMany(SourcesOfLookup).ToHashSet(StringComparer.Ordinal);
         var relations = pipeline.Modules.Values.Where(module => module.Enabled).Select(module => SourcesOf(module.Topics))
@@ -56,7 +56,7 @@ internal sealed class TopicGroups
 
     public bool BelongTo(PipelineConfiguration other) => ReferenceEquals(pipeline, other);
 
-    /// <summary>Returns the order of a Kafka topic among equal timestamps: lookups, global topics, topics without triggers, and the others.</summary>
+    /// <summary>Returns the order of a Kafka topic among equal timestamps. Lookups come first, and then the topics that modules only read.</summary>
     public int RankOf(string source) => ranks.GetValueOrDefault(source, ranks.Count + 1);
 
     /// <summary>Returns null for a Kafka topic that is applied on arrival.</summary>
@@ -95,6 +95,16 @@ internal sealed class TopicGroups
         groups.Add(group);
         foreach (var source in sources) bySource.Add(source, group);
         return group;
+    }
+
+    // Disabled modules count too, because an offline run disables the modules that it does not need.
+    private (bool TriggersAny, bool IsOfStations, bool TriggersAll) TieOrderOf(List<TopicConfiguration> declarations)
+    {
+        List<bool> triggers = [.. from topic in declarations
+                                  from module in pipeline.Modules.Values
+                                  where module.Topics.Contains(topic.Name)
+                                  select pipeline.Calls(topic.Name, module)];
+        return (triggers.Contains(true), declarations[0].Scope != TopicScope.Global, !triggers.Contains(false));
     }
 
     private bool IsOwnUpload(TopicConfiguration topic) => topic is { OutputOf: { } module, External: false } && pipeline.Modules[module].Enabled;

@@ -43,8 +43,8 @@ internal sealed class BacklogWorkload(World world, SimulatedLog log, Scenario sc
         }
         """;
 
-    // In the documented order for equal timestamps: lookups, global topics, and then the order of the declarations.
-    private static readonly string[] Topics = ["registry", "WEATHER", "PRICES", "LOADS", "CHARGES", "LIMITS", "devices", "COUNTS"];
+    // In the documented order for equal timestamps: lookups, global topics, topics that a module only reads, and the order of the declarations.
+    private static readonly string[] Topics = ["registry", "WEATHER", "PRICES", "LIMITS", "LOADS", "CHARGES", "devices", "COUNTS"];
 
     private static readonly ConcurrentDictionary<bool, PipelineConfiguration> Pipelines = new();
 

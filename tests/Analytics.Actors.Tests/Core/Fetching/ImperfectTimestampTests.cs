@@ -96,6 +96,23 @@ public sealed class ImperfectTimestampTests
         node.Joins().Skip(1).Chunk(2).ShouldAllBe(pair => pair[0].Call.Input.TimeMs == pair[1].Call.Input.TimeMs);
     }
 
+    [Theory]
+    [InlineData("", """ "trigger": { "event": ["READINGS"] } """)]
+    [InlineData(""" "triggers": false, """, """ "trigger": "event" """)]
+    [InlineData("", """ "trigger": { "event": ["READINGS"] } }, "onPrice": { "topics": ["PRICES"] """)]
+    public void A_topic_that_a_module_only_reads_goes_first_among_equal_timestamps(string prices, string module)
+    {
+        var node = Stopped(prices: prices, module: module);
+        for (var hour = 0; hour < 6; hour++)
+        {
+            node.Price(hour, Past + (hour * Hour));
+            node.Reading(hour, Past + (hour * Hour));
+        }
+
+        node.Restart();
+        node.RightJoins().ShouldBe(6);
+    }
+
     [Fact]
     public void Topics_without_any_timestamp_use_the_time_of_the_node()
     {

@@ -40,19 +40,6 @@ public sealed class TimeOrderTests
     }
 
     [Fact]
-    public void A_topic_without_triggers_goes_first_among_equal_timestamps()
-    {
-        var node = new CoreNode("""
-            { "topics": { "READINGS": { "fields": ["hour"] }, "PRICES": { "fields": ["price"], "triggers": false } },
-              "modules": { "m": { "topics": ["PRICES", "READINGS"], "requires": "any" } } }
-            """, new CoreNodeOptions { Adjust = settings => settings with { ReportsLogEnds = true } });
-        node.Crash();
-        WriteHours(node);
-        node.Restart();
-        Pairs(node).Count(pair => pair.Hour == pair.Price).ShouldBe(72);
-    }
-
-    [Fact]
     public void A_backlog_keeps_its_time_when_a_new_module_relates_it_to_a_live_topic()
     {
         var node = Stopped(""" "ttl": "58min", """, callsMax: 10).Hold("m");
