@@ -158,6 +158,9 @@ internal sealed record Uploaded(ShardId Shard, string Topic, string Key, ReadOnl
 /// <summary>Records of a partition were applied after related records with a later timestamp.</summary>
 internal sealed record RecordsOutOfOrder(ShardId Shard, TopicPartition Partition, int Count) : ShardEvent(Shard);
 
+/// <summary>The first record of a table is newer than records that trigger its modules, so their calls lack the table.</summary>
+internal sealed record TableAfterHistory(ShardId Shard, string Table, string Topic) : ShardEvent(Shard);
+
 /// <summary>Records or timers of a backlog were applied although their stations' calls of a dependency had not returned.</summary>
 /// <param name="Topics">The related topics.</param>
 internal sealed record ResultsNotAwaited(ShardId Shard, IReadOnlyList<string> Topics, int Count) : ShardEvent(Shard);

@@ -41,6 +41,9 @@ internal sealed class ShardProgress(
     /// <param name="topic">One of the <see cref="WatchedTopics"/>.</param>
     public TopicProgress Applied(string topic) => applied[topic];
 
+    /// <summary>Returns the sum of the known end offsets in the partitions of a merged topic that the shard reads.</summary>
+    public long SumOfEnds(string topic) => received.Where(pair => pair.Key.Topic == topic).Sum(pair => pair.Value.Last?.Next ?? 0);
+
     public void Close(TopicPartition partition) => received.Remove(partition);
 
     /// <summary>Returns the partitions among the end offsets that the shard merges by time.</summary>

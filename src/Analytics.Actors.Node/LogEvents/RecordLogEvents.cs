@@ -97,6 +97,12 @@ internal static partial class RecordLogEvents
         EventName = "InputStalled")]
     public static partial void InputStalled(this ILogger logger, string input);
 
+    [LoggerMessage(67, LogLevel.Warning,
+        "TableAfterHistory: The first record of topic {Table} is newer than the backlog of topic {Topic}, so the calls for that backlog lack its data. "
+        + "This is usual for a compacted topic. If its entries also apply to the past, set \"order\": \"arrival\" for it, and read the backlog again.",
+        EventName = "TableAfterHistory")]
+    public static partial void TableAfterHistory(this ILogger logger, string table, string topic);
+
     [LoggerMessage(200, LogLevel.Information,
         "DeadLettersOrdered: {By} requested the state {State} for these dead letters: {What}",
         EventName = "DeadLettersOrdered")]

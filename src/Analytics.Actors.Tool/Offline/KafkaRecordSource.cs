@@ -131,6 +131,20 @@ internal sealed class KafkaRecordSource(KafkaTarget target, long nowMs, TextWrit
         }
     }
 
+    private void WarnOfLateTables(PipelineConfiguration pipeline, List<OffsetRange> ranges, RangeReader reader)
+    {
+        var begins = ranges.Select((range, index) => (range.Partition.Topic, Timestamp: reader.Peek(index)?.Record.TimestampMs))
+            .Where(head => head.Timestamp is not null).ToLookup(head => head.Topic, head => (long?)RecordTimestamp.Read(head.Timestamp!.Value));
+        foreach (var topic in begins)
+        {
+            if (topic.Min() is not (> 0 and var firstMs)) continue;
+            foreach (var table in RelatedTables.BeginningAfter(pipeline, topic.Key, firstMs, name => begins[name].Min(), CountOf))
+                Warn($"The records of {table} begin at {RecordTimestamp.Format(begins[table].Min()!.Value)}. Inputs before that time lack their data.");
+        }
+
+        long CountOf(string topic) => ranges.Where(range => range.Partition.Topic == topic).Sum(range => range.End);
+    }
+
     private void Warn(string text)
     {
         if (warned.Add(text)) error.WriteLine($"Warning: {text}");
@@ -144,6 +158,7 @@ internal sealed class KafkaRecordSource(KafkaTarget target, long nowMs, TextWrit
         using var reader = KafkaLog.Reader(target, ranges, cancellation);
         using var schemas = SchemaDecoder.For(target.Kafka, null, Warn, TimeProvider.System);
         var settings = new ShardSettings { Pipeline = pipeline, Group = target.Group, ShardCount = 1, StoreId = "" };
+        WarnOfLateTables(pipeline, ranges, reader);
         var times = ranges.ConvertAll(range => new ArrivalTimes(pipeline.HasEstimatedOrder(range.Partition.Topic)));
         long? lastMs = null;
         foreach (var (fetched, range, clockMs) in KafkaMerge.Read(reader, times, nowMs))

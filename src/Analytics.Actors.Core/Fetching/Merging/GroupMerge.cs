@@ -59,9 +59,9 @@ internal sealed class GroupMerge
         Intake = shard.Arrivals.IntakeOf(group);
         Load = load ?? Intake.Load;
         clock = Intake.Clock;
-        checks = new OrderChecks(shard.Outputs, clock);
         brokers = shard.Progress.Brokers;
         inputs = new MergeInputs(group is null ? 0 : nowMs - RecordAge.LiveMs);
+        checks = new OrderChecks(shard, clock, inputs);
         var groups = shard.Settings.Pipeline.Groups;
         if (group is null || groups.All.All(other => other.Devices?.Index != group.Index)) return;
         forwards = MessageChannel.SourceOf(group);

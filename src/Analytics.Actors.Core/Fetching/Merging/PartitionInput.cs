@@ -66,6 +66,9 @@ internal sealed class PartitionInput(
     /// <summary>The offset that the next delivery must contain, or null if the shard cannot read on.</summary>
     public long? NextOffset => Opening is null || shard.FetchOffset(Opening) is not { } offset ? null : runs.Count > 0 ? fetchedUntil : offset;
 
+    /// <summary>The timestamp of the partition's first record, 0 if the shard has passed that record, or null if there is no record.</summary>
+    public long? BeginMs => Position > Opening?.Begin ? 0 : HasHead ? RecordTimestamp.Read(cursor.Run.Records[0].TimestampMs) : null;
+
     private bool HasUnfetchedRecords => Progress.HasRecordsFrom(fetchedUntil);
 
     private bool WillGetMore => HasUnfetchedRecords && !IsCutOff(fetchedUntil);

@@ -220,6 +220,9 @@ internal sealed class NodeObserver : IDisposable
                 case RecordsOutOfOrder records:
                     orderWarnings.Add(records);
                     break;
+                case TableAfterHistory table:
+                    orderWarnings.Add(table);
+                    break;
                 case ResultsNotAwaited results:
                     orderWarnings.Add(results);
                     break;

@@ -26,6 +26,11 @@ internal sealed class OrderWarnings(ILogger logger, NodeMetrics metrics, TimePro
         if (TryBeginInterval(nameof(RecordsOutOfOrder), topic, OutOfOrderInterval)) logger.RecordsOutOfOrder(topic, partition);
     }
 
+    public void Add(TableAfterHistory late)
+    {
+        if (TryBeginInterval(nameof(TableAfterHistory), late.Table, Interval)) logger.TableAfterHistory(late.Table, late.Topic);
+    }
+
     public void Add(ResultsNotAwaited results)
     {
         metrics.ResultsNotAwaited(results.Count);

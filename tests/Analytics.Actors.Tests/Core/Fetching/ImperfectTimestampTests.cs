@@ -113,6 +113,28 @@ public sealed class ImperfectTimestampTests
         node.RightJoins().ShouldBe(6);
     }
 
+    [Theory]
+    [InlineData(""" "trigger": { "event": ["READINGS"] } """, Hour, true)]
+    [InlineData(""" "trigger": "event" """, Hour, true)]
+    [InlineData(""" "trigger": "event" """, Minute, false)]
+    [InlineData(""" "trigger": "event" """, -Hour, false)]
+    public void A_table_that_begins_after_its_history_is_reported_once(string module, long laterMs, bool isReported)
+    {
+        var node = Stopped(module: module);
+        node.Log("PRICES", 2).ShouldBeEmpty();
+        node.Price(0, Past + laterMs);
+        node.Price(0, Past + (3 * Hour), partition: 1);
+        for (var hour = 0; hour < 4; hour++) node.Reading(0, Past + (hour * Hour));
+        node.Restart();
+
+        // The next owner finds a table whose next record is far ahead of the readings.
+        node.Crash();
+        node.Reading(0, Past + (4 * Hour));
+        node.Price(1, Past + (5 * Hour));
+        node.Restart();
+        node.Events.OfType<TableAfterHistory>().Select(late => (late.Table, late.Topic)).ShouldBe(isReported ? [("PRICES", "READINGS")] : []);
+    }
+
     [Fact]
     public void Topics_without_any_timestamp_use_the_time_of_the_node()
     {

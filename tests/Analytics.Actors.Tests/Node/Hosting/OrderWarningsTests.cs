@@ -22,6 +22,8 @@ public sealed class OrderWarningsTests
         RaiseAfter(minutes: 1).ShouldBe((2, 2, 2));
         RaiseAfter(minutes: 50).ShouldBe((4, 3, 3));
 
+        log.Of("TableAfterHistory").Count.ShouldBe(3);
+
         var metrics = ExpositionFormat.Parse(observer.Metrics.Text.Render());
         metrics.Families["data_analysis_out_of_order_records_total"].Samples.Select(sample => $"{sample.Labels["topic"]} {sample.Value}")
             .ShouldBe(["A 48", "B 16"], ignoreOrder: true);
@@ -33,7 +35,7 @@ public sealed class OrderWarningsTests
             foreach (var shard in Enumerable.Range(0, 4).Select(number => new ShardId(number)))
             {
                 observer.OnEvents([new RecordsOutOfOrder(shard, new("A", 0), 3), new RecordsOutOfOrder(shard, new("B", 2), 1)], 0);
-                observer.OnEvents([new ResultsNotAwaited(shard, ["A", "B"], 2), new InputStalled(shard, "A[0]")], 0);
+                observer.OnEvents([new ResultsNotAwaited(shard, ["A", "B"], 2), new InputStalled(shard, "A[0]"), new TableAfterHistory(shard, "B", "A")], 0);
             }
 
             return (log.Of("RecordsOutOfOrder").Count, log.Of("ResultsNotAwaited").Count, log.Of("InputStalled").Count);

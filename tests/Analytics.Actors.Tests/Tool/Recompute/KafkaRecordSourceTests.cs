@@ -49,6 +49,23 @@ public sealed class KafkaRecordSourceTests
         string.Join(' ', lines.Select(line => (line.VirtualTimeMs - StartMs) / HourMs)).ShouldBe(hours);
     }
 
+    [Theory]
+    [InlineData(0, 0)]
+    [InlineData(5, 1)]
+    public async Task A_table_that_begins_after_its_history_causes_a_warning(int hour, int warnings)
+    {
+        await using var cluster = new RecomputeCluster("""
+            { "topics": { "T": {}, "OTHER": { "triggers": false } }, "modules": { "m": { "topics": ["T", "OTHER"] } } }
+            """);
+        await cluster.SendAsync("T", 0, "1", StartMs);
+        await cluster.SendAsync("OTHER", 0, "2", StartMs + hour * HourMs);
+        var source = new KafkaRecordSource(cluster.Target, NowMs, TextWriter.Null);
+
+        await ReadAsync(source);
+
+        source.Warnings.Count(warning => warning.Contains("OTHER", StringComparison.Ordinal)).ShouldBe(warnings);
+    }
+
     [Fact]
     public async Task Small_buffers_deliver_every_record_once_and_stop_at_the_end_offsets()
     {
