@@ -96,6 +96,12 @@ internal abstract class VirtualTimeNode
         Drain();
     }
 
+    /// <summary>Shows a later record of a lookup to the shards, as a node sees the entries that are already in Kafka.</summary>
+    protected void ReadAhead(in LogRecord record)
+    {
+        foreach (var shard in core.Running) shard.FirstEntries.Read(record, 0);
+    }
+
     protected Shard? Find(ShardId shard) => core.Find(shard);
 
     protected abstract void OnEvent(ShardEvent happened);

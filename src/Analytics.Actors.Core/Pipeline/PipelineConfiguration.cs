@@ -58,6 +58,10 @@ internal sealed record PipelineConfiguration
     /// <summary>True if the arrival times of a Kafka topic are estimated from the neighbors of each record.</summary>
     public bool HasEstimatedOrder(string source) => FindKafkaTopic(source)?.Order == RecordOrder.Estimated;
 
+    /// <summary>The Kafka topics with the entries of lookups.</summary>
+    public IEnumerable<string> LookupSources =>
+        DeviceWindows.Values.Where(window => window is { Lookup: not null, Source: not null }).Select(window => window.SourceName).Distinct();
+
     /// <summary>All modules by name, in the file's order.</summary>
     public required IReadOnlyDictionary<string, ModuleConfiguration> Modules { get; init; }
 

@@ -11,6 +11,7 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Sources;
 using Analytics.Actors.Core.Stations;
+using Analytics.Actors.Core.Stations.Devices;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 
@@ -105,6 +106,7 @@ internal sealed class Shard
         messages = new ShardMessages(settings, Outputs, Calls, cursors, backlog, arrivals, batches, receiver);
 
         Scores = stationContext.Scores;
+        FirstEntries = stationContext.Derived.FirstEntries;
         recovery = new ShardRecovery(
             pipeline, Outputs, Calls, globals, stations, cursors, Batches, DedupOffsets, receiver, deduplicator, Scores, observers,
             settings.IsExactlyOnce);
@@ -122,6 +124,7 @@ internal sealed class Shard
     public BatchHandlers Handlers { get; }
     public ShardScores Scores { get; }
     public ShardProgress Progress { get; }
+    public FirstEntries FirstEntries { get; }
     internal StationCommandQueue Commands { get; }
 
     /// <summary>The module calls of the shard's stations and batch handlers.</summary>

@@ -57,6 +57,8 @@ internal sealed class DerivedItems(ShardSettings settings, ShardOutputs outputs)
     /// <summary>The number of station events applied, by declaration.</summary>
     public IReadOnlyDictionary<string, long> Applied => applied;
 
+    public FirstEntries FirstEntries { get; } = new(settings, outputs.Shard);
+
     private DeviceDispatcher Devices => field ??= new DeviceDispatcher(settings, outputs, this);
 
     /// <summary>Delivers one station event.</summary>
@@ -64,6 +66,7 @@ internal sealed class DerivedItems(ShardSettings settings, ShardOutputs outputs)
     /// <param name="isFromDevice">True if a device has already found the station of the items.</param>
     public void Deliver(Station to, in StationEvent arrived, string[] topics, bool isFromDevice, long timeMs)
     {
+        if (!isFromDevice) ApplyFirstEntries(to, arrived, timeMs);
         Actor = to;
         NowMs = timeMs;
         current = arrived;
@@ -100,6 +103,7 @@ internal sealed class DerivedItems(ShardSettings settings, ShardOutputs outputs)
     public void TimePassed(Station device, long timeMs)
     {
         if (device.Device is null) return;
+        ApplyFirstEntries(device, default, timeMs);
         Actor = device;
         NowMs = timeMs;
         Devices.TimePassed();
@@ -142,6 +146,20 @@ internal sealed class DerivedItems(ShardSettings settings, ShardOutputs outputs)
 
     public void Reject(string topic, Rejection reason, ReadOnlyMemory<byte> item, in ItemOrigin origin) =>
         outputs.Reject(EventOf(topic, origin).ToDeadLetter(0, RejectedForm.Item, Actor.Id, reason, item, NowMs));
+
+    // An entry that is just arriving in its own record needs no copy.
+    private void ApplyFirstEntries(Station device, in StationEvent arrived, long timeMs)
+    {
+        if (FirstEntries.Take(device.Id) is not { } entries) return;
+        Actor = device;
+        NowMs = timeMs;
+        var isChanged = false;
+        foreach (var entry in entries)
+            if ((entry.Origin.Source, entry.Origin.Offset) != (arrived.Source, arrived.Place.Offset)) isChanged |= Devices.TryApplyEarly(entry);
+        if (!isChanged) return;
+        Finish();
+        Place(device, timeMs);
+    }
 
     private void AddLocal(TopicConfiguration topic, ReadOnlyMemory<byte> item, in ItemOrigin origin)
     {

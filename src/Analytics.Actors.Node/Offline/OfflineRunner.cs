@@ -43,14 +43,13 @@ internal sealed class OfflineRunner : VirtualTimeNode
         ReadOnlyMemory<byte>? key = null,
         IReadOnlyList<RecordHeader>? headers = null, EncodedValue? encoded = null)
     {
-        var record = RecordHeader.Mark(
-            new LogRecord(partition, offset, timestampMs, value ?? default, key, origin, HasValue: value is not null), headers);
-        if (pipeline.Sources.GetValueOrDefault(partition.Topic) is { NeedsHeaders: true })
-            record = record with { Headers = RecordHeader.AsText(headers ?? []) };
-        if (encoded is not null) record = record with { Encoded = encoded };
+        var record = ToRecord(new LogRecord(partition, offset, timestampMs, value ?? default, key, origin, HasValue: value is not null), headers, encoded);
         observer.OnRecord(record);
         Apply(record);
     }
+
+    /// <inheritdoc cref="VirtualTimeNode.ReadAhead"/>
+    public void ReadAhead(in LogRecord record, IReadOnlyList<RecordHeader> headers, EncodedValue? encoded) => ReadAhead(ToRecord(record, headers, encoded));
 
     /// <summary>Returns the id of the batch that waits for a running call, or null if its result is a single result.</summary>
     public string? BatchOf(CallId call) => Find(call.Shard)?.Calls.BatchOf(call);
@@ -79,4 +78,11 @@ internal sealed class OfflineRunner : VirtualTimeNode
     protected override void OnEvent(ShardEvent happened) => observer.OnEvent(this, happened);
 
     protected override CallOutcome? OnCall(ModuleCall call) => observer.OnCall(this, call);
+
+    private LogRecord ToRecord(in LogRecord plain, IReadOnlyList<RecordHeader>? headers, EncodedValue? encoded)
+    {
+        var record = RecordHeader.Mark(plain, headers) with { Encoded = encoded };
+        var needsHeaders = pipeline.Sources.GetValueOrDefault(record.Partition.Topic) is { NeedsHeaders: true };
+        return needsHeaders ? record with { Headers = RecordHeader.AsText(headers ?? []) } : record;
+    }
 }

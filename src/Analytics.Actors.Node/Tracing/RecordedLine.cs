@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Kafka;
@@ -69,6 +70,21 @@ internal sealed record RecordedLine(long Line, string? Topic, byte[]? Value)
     public JsonElement? Outcome { get; init; }
 
     public bool IsRecord => AdvanceMs is null && PauseMs is null && Outcome is null;
+
+    /// <summary>Returns the records of the lookups. The records after a directive are left out, because they have yet to arrive.</summary>
+    public static IEnumerable<RecordedLine> LookupRecords(PipelineConfiguration pipeline, IEnumerable<RecordedLine> lines)
+    {
+        var sources = pipeline.LookupSources.ToHashSet(StringComparer.Ordinal);
+        return sources.Count == 0 ? [] : lines.TakeWhile(line => line.IsRecord).Where(line => sources.Contains(line.Topic!));
+    }
+
+    /// <inheritdoc cref="OfflineRunner.ReadAhead"/>
+    public void ReadAheadIn(OfflineRunner runner)
+    {
+        var key = Key is null ? default(ReadOnlyMemory<byte>?) : Key;
+        var record = new LogRecord(new TopicPartition(Topic!, Partition!.Value), Offset!.Value, TimestampMs!.Value, Value, key, HasValue: Value is not null);
+        runner.ReadAhead(record, Headers, Encoded);
+    }
 
     /// <summary>Applies this record or time step. A record must have its topic, partition, offset and timestamp.</summary>
     public void ApplyTo(OfflineRunner runner)

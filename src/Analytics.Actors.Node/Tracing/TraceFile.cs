@@ -49,6 +49,7 @@ internal static class TraceFile
         var observer = new TraceObserver(pipeline, modules, byHand, fields => Write(buffer, output, fields), cancellation);
         var runner = new OfflineRunner(
             pipeline, decorate?.Invoke(observer) ?? summary?.Watch(observer) ?? observer, startMs, shards, realTimeMs: RealTimeMs(isLive));
+        foreach (var line in isLive ? [] : RecordedLine.LookupRecords(pipeline, lines)) line.ReadAheadIn(runner);
         foreach (var line in lines)
         {
             before?.Invoke();

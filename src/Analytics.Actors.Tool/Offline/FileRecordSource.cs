@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tool.RecordFiles;
 
 namespace Analytics.Actors.Tool.Offline;
@@ -14,6 +15,9 @@ internal static class FileRecordSource
     public static PastRecords Open(PipelineConfiguration pipeline, CodeOptions code, IReadOnlyList<string> files, FileSettings settings)
     {
         var input = RecordInput.Open(pipeline, files, settings);
-        return new PastRecords(pipeline, code, input.Lines) { File = input.Name, Progress = input.Progress };
+        return new PastRecords(pipeline, code, input.Lines)
+        {
+            File = input.Name, Progress = input.Progress, LookupRecords = RecordedLine.LookupRecords(pipeline, input.Lines),
+        };
     }
 }

@@ -72,8 +72,10 @@ internal sealed class KafkaRecordSource(KafkaTarget target, long nowMs, TextWrit
 
         var next = new long[ranges.Count];
         var total = ranges.Sum(range => range.End - range.From);
+        var lookups = ranges.FindAll(range => pipeline.LookupSources.Contains(range.Partition.Topic));
         return new PastRecords(pipeline, target.Code, Lines(pipeline, ranges, untilMs, next, cancellation))
         {
+            LookupRecords = lookups.Count == 0 ? [] : RecordedLine.LookupRecords(pipeline, Lines(pipeline, lookups, null, new long[lookups.Count], cancellation)),
             FromMs = sinceMs,
             Progress = () => total == 0 ? null : (double)next.Sum() / total,
             ReopenAsync = found => OpenAsync(pipeline, sinceMs, untilMs, found, cancellation),

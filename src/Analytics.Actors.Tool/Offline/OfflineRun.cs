@@ -33,9 +33,7 @@ internal static class OfflineRun
             {
                 cancellation.ThrowIfCancellationRequested();
                 var timeMs = line.VirtualTimeMs;
-                runner ??= new OfflineRunner(
-                    past.Pipeline, watched, Math.Max(0, timeMs), skipsIdleWork: true, divertsViewItems: past.DivertsViewItems,
-                    realTimeMs: DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+                runner ??= Start(past, watched, Math.Max(0, timeMs));
                 runner.AdvanceTo(timeMs);
                 summary.Line = line.Line;
                 line.ApplyTo(runner);
@@ -55,6 +53,14 @@ internal static class OfflineRun
         summary.WriteTo(summaryOutput);
         if (summary.DeadLetters == 0) summaryOutput.WriteLine("Dead letters: 0");
         return summary;
+    }
+
+    private static OfflineRunner Start(PastRecords past, IOfflineObserver observer, long startMs)
+    {
+        var realTimeMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+        var runner = new OfflineRunner(past.Pipeline, observer, startMs, skipsIdleWork: true, divertsViewItems: past.DivertsViewItems, realTimeMs: realTimeMs);
+        foreach (var line in past.LookupRecords) line.ReadAheadIn(runner);
+        return runner;
     }
 
     /// <summary>

@@ -10,6 +10,9 @@ namespace Analytics.Actors.Tool.Offline;
 /// <param name="Lines">The records and time steps in processing order. They are read while they are enumerated.</param>
 internal sealed record PastRecords(PipelineConfiguration Pipeline, CodeOptions Code, IEnumerable<RecordedLine> Lines)
 {
+    /// <summary>All records of the lookups, including those after the requested time range.</summary>
+    public IEnumerable<RecordedLine> LookupRecords { get; init; } = [];
+
     /// <summary>True if the source has or will have later records.</summary>
     public bool IsCutOff { get; init; }
 

@@ -22,6 +22,10 @@ internal sealed class PartitionInput(
     private readonly int rank = shard.Outputs.Clocks.Groups?.RankOf(partition.Topic) ?? 0;
     private ArrivalTimes times = NewTimes(shard, partition);
     private long fetchedUntil, requestedMs;
+
+    // A lookup is read twice: first to its end for the first entries of its devices, and then in time order. Only the first run is kept meanwhile.
+    private bool isReadingAhead = merge.IsOrdered && shard.Settings.Pipeline.LookupSources.Contains(partition.Topic);
+    private long? readAheadUntil;
     private int headIndex, nextIndex;
     private bool isBegun, isPausePending;
     private (int Version, bool MayRead) backpressure = (-1, false);
@@ -64,7 +68,7 @@ internal sealed class PartitionInput(
     public (bool IsReady, bool CanWait) Readiness => (IsReady, IsReady && (HasHead || CanWaitWithoutRecords));
 
     /// <summary>The offset that the next delivery must contain, or null if the shard cannot read on.</summary>
-    public long? NextOffset => Opening is null || shard.FetchOffset(Opening) is not { } offset ? null : runs.Count > 0 ? fetchedUntil : offset;
+    public long? NextOffset => Opening is null || shard.FetchOffset(Opening) is not { } offset ? null : readAheadUntil ?? UnfetchedFrom(offset);
 
     /// <summary>The timestamp of the partition's first record, 0 if the shard has passed that record, or null if there is no record.</summary>
     public long? BeginMs => Position > Opening?.Begin ? 0 : HasHead ? RecordTimestamp.Read(cursor.Run.Records[0].TimestampMs) : null;
@@ -82,15 +86,24 @@ internal sealed class PartitionInput(
     {
         if (Opening is not null && opening?.Incarnation != Opening.Incarnation) times = NewTimes(shard, partition);
         ReleaseRuns();
+        readAheadUntil = null;
         Opening = opening;
     }
 
     public void Add(RoutedRun run, long nowMs)
     {
+        if (Progress.Last is not null) Delivered();
+        if (isReadingAhead)
+        {
+            var isFirst = readAheadUntil is null;
+            shard.FirstEntries.Read(run, readAheadUntil ?? Position);
+            readAheadUntil = run.To;
+            if (!isFirst) return;
+        }
+
         run.Retain();
         runs.Enqueue((run, nowMs, Progress.LoggedMs(run.To, nowMs)));
         fetchedUntil = run.To;
-        if (Progress.Last is not null) Delivered();
     }
 
     /// <summary>Ends the wait for the partition if its new end offset is the first one, or shows that nothing is missing.</summary>
@@ -111,7 +124,8 @@ internal sealed class PartitionInput(
         }
 
         Progress.Reach(Position);
-        if (!isBegun) return;
+        if (isReadingAhead) TryEndReadAhead();
+        if (isReadingAhead || !isBegun) return;
         var (run, fetchedMs, loggedMs) = runs.Peek();
         headIndex = HeadIndex(run.Records, nowMs);
         ref readonly var record = ref run.Records[headIndex];
@@ -200,6 +214,17 @@ internal sealed class PartitionInput(
             (index, from) = (0, run.To);
         }
     }
+
+    private void TryEndReadAhead()
+    {
+        var next = readAheadUntil ?? Position;
+        if (!IsCutOff(next) && (Progress.Last is null || Progress.HasRecordsFrom(next))) return;
+        if (next != UnfetchedFrom(Position)) Reported = null;
+        (isReadingAhead, readAheadUntil) = (false, null);
+        changed(this, 0);
+    }
+
+    private long UnfetchedFrom(long position) => runs.Count > 0 ? fetchedUntil : position;
 
     private bool IsCutOff(long offset) => IsStalled || offset >= Opening?.Barrier;
 

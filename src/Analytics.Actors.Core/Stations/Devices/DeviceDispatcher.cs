@@ -48,6 +48,14 @@ internal sealed class DeviceDispatcher(ShardSettings settings, ShardOutputs outp
         Note(window, name);
     }
 
+    /// <summary>Assigns the device from now on, which covers its earlier records too. Returns false if the device has had an entry before.</summary>
+    public bool TryApplyEarly(FirstEntry entry)
+    {
+        if (Windows.WasAssigned(entry.Lookup)) return false;
+        Receive(entry.Lookup, entry.Item, entry.Origin with { TimestampMs = ClockMs(Windows.Of(entry.Lookup)) });
+        return true;
+    }
+
     /// <summary>Takes an item of a declaration with a lookup.</summary>
     public void Route(TopicConfiguration topic, ReadOnlySpan<byte> item, in ItemOrigin origin)
     {

@@ -64,6 +64,9 @@ internal sealed class DeviceWindows(WindowContexts contexts)
     /// <summary>Returns the station of the device's present entry in a lookup, or null.</summary>
     public string? EntryOf(TopicConfiguration lookup, string device) => ((LookupWindow)Of(lookup)).StationAt(device, long.MaxValue);
 
+    /// <summary>True if the device has had a station in a lookup, even if that entry was removed.</summary>
+    public bool WasAssigned(TopicConfiguration lookup) => ((LookupWindow)Of(lookup)).WasAssigned;
+
     /// <summary>See <see cref="IDeviceHost.FollowEntry"/>.</summary>
     public void FollowEntry(TopicConfiguration lookup, TopicConfiguration view, in ItemOrigin origin, IDeviceOutput output) =>
         ((LookupWindow)Of(lookup)).FollowEntry(view, origin, output);

@@ -38,6 +38,8 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
 
     public int HeldCount => state.Held.Count;
 
+    public bool WasAssigned => state.Assignments.Any(known => known.Station.Length > 0);
+
     private LookupConfiguration Lookup => Topic.Lookup!;
 
     /// <summary>Returns the station for a record with this timestamp, or null if the device has no entry for it.</summary>
