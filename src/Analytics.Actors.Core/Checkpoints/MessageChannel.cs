@@ -19,7 +19,9 @@ internal static class MessageChannel
     public static string Of(string kind, TopicPartition source) => string.Create(CultureInfo.InvariantCulture, $"{kind}{source.Topic}/{source.Partition}");
 
     /// <summary>Returns the name of the channel for all events that the devices of a group forward. The group takes the place of a source partition.</summary>
-    public static string Of(TopicGroup devices) => Of(Events, SourceOf(devices));
+    public static string Of(TopicGroup devices) => OfGroup(devices.Name);
+
+    public static string OfGroup(string name) => Of(Events, SourceOfGroup(name));
 
     public static TopicPartition SourceOf(TopicGroup devices) => SourceOfGroup(devices.Name);
 

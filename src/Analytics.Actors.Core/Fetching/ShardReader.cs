@@ -28,8 +28,7 @@ internal sealed class ShardReader
     private readonly List<GroupMerge> groups = [];
     private readonly List<ProgressReporter> reporters = [];
 
-    // For each group with devices, the channels by their sender.
-    private readonly List<ChannelInput[]> channels = [];
+    private readonly List<(MergedChannelState Channel, ChannelInput[] BySender)> channels = [];
 
     // The merges that wait or have changed, in the order of their turns.
     private readonly List<GroupMerge> active = [];
@@ -47,13 +46,10 @@ internal sealed class ShardReader
         {
             var merge = new GroupMerge(shard, group, groups.Find(earlier => earlier.Group == group.Devices), null, nowMs);
             groups.Add(merge);
-            if (group.Devices is not { } devices) continue;
-            reporters.Add(new ProgressReporter(shard, devices, merge.Devices!, requests));
-            channels.Add([.. Enumerable.Range(0, shard.Settings.ShardCount)
-                .Select(from => new ChannelInput(merge, shard, shard.Messages.ChannelFrom(from, MessageChannel.Of(devices)), requests))]);
-            foreach (var channel in channels[^1]) merge.Add(channel, nowMs);
+            if (group.Devices is { } devices) reporters.Add(new ProgressReporter(shard, devices, merge.Devices!, requests));
         }
 
+        foreach (var channel in shard.Channels.All) AddChannel(channel, nowMs);
         active.AddRange(groups);
     }
 
@@ -116,10 +112,11 @@ internal sealed class ShardReader
     public void Receive(ShardMessage message, long nowMs)
     {
         if (message.StoreId != shard.Settings.StoreId || (uint)message.From >= shard.Settings.ShardCount) return;
-        foreach (var bySender in channels)
+        foreach (var (_, bySender) in channels)
             if (bySender[message.From].Receive(message, nowMs)) Update(bySender[message.From], nowMs);
         if (message.ProgressRequest is not { } request) return;
-        foreach (var reporter in reporters) reporter.Respond(message.From, request, nowMs);
+        if (reporters.Find(known => known.Channel == request.Channel) is { } reporter) reporter.Respond(message.From, request, nowMs);
+        else ProgressReporter.RespondForRetired(shard, message.From, request, requests);
     }
 
     public void Receive(LogEnds ends, long nowMs)
@@ -138,7 +135,8 @@ internal sealed class ShardReader
 
         foreach (var (partition, input) in partitions)
             if (input.Opening is null && (!ends.Offsets.ContainsKey(partition) || ends.Unread.Contains(partition.Topic))) Close(partition);
-        foreach (var channel in channels.SelectMany(bySender => bySender)) channel.Refresh(nowMs);
+        channels.RemoveAll(TryCloseChannel);
+        foreach (var input in channels.SelectMany(channel => channel.BySender)) input.Refresh(nowMs);
         groups.ForEach(Activate);
     }
 
@@ -192,6 +190,23 @@ internal sealed class ShardReader
     private void Activate(GroupMerge merge)
     {
         if (!active.Contains(merge)) active.Add(merge);
+    }
+
+    private void AddChannel(MergedChannelState channel, long nowMs)
+    {
+        var merge = groups[shard.Channels.ReceiverOf(channel)!.Index - 1];
+        var (name, isRetired) = (MessageChannel.OfGroup(channel.Group), merge.Group!.Devices?.Name != channel.Group);
+        ChannelInput[] bySender = [.. Enumerable.Range(0, shard.Settings.ShardCount)
+            .Select(from => new ChannelInput(merge, shard, shard.Messages.ChannelFrom(from, name), isRetired, requests))];
+        channels.Add((channel, bySender));
+        foreach (var input in bySender) merge.Add(input, nowMs);
+    }
+
+    private bool TryCloseChannel((MergedChannelState Channel, ChannelInput[] BySender) merged)
+    {
+        if (!Array.TrueForAll(merged.BySender, static input => input.IsDrained)) return false;
+        foreach (var input in merged.BySender) input.Close();
+        return shard.Channels.All.Remove(merged.Channel);
     }
 
     private GroupMerge? GroupOf(TopicPartition partition) =>

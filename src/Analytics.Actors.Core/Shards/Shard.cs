@@ -107,9 +107,10 @@ internal sealed class Shard
 
         Scores = stationContext.Scores;
         FirstEntries = stationContext.Derived.FirstEntries;
+        Channels = new MergedChannels(pipeline, Outputs.Clocks.Groups);
         recovery = new ShardRecovery(
             pipeline, Outputs, Calls, globals, stations, cursors, Batches, DedupOffsets, receiver, deduplicator, Scores, observers,
-            settings.IsExactlyOnce);
+            Channels, settings.IsExactlyOnce);
         recovery.Load(recovered, nowMs);
         Handlers.Restore(recovered.Entities, nowMs);
         // The previous owner's clock may have been ahead of this one.
@@ -125,6 +126,7 @@ internal sealed class Shard
     public ShardScores Scores { get; }
     public ShardProgress Progress { get; }
     public FirstEntries FirstEntries { get; }
+    public MergedChannels Channels { get; }
     internal StationCommandQueue Commands { get; }
 
     /// <summary>The module calls of the shard's stations and batch handlers.</summary>

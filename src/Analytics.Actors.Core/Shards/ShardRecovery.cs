@@ -18,7 +18,7 @@ internal sealed class ShardRecovery(
     PipelineConfiguration pipeline, ShardOutputs outputs, CallRegister calls, GlobalWindows globals, ShardStations stations,
     PartitionCursors cursors,
     BatchRegister batches, DedupOffsets offsets, MessageReceiver receiver, Deduplicator deduplicator, ShardScores scores,
-    ISourceObserver[] observers, bool isExactlyOnce)
+    ISourceObserver[] observers, MergedChannels channels, bool isExactlyOnce)
 {
     private readonly StateWriter writer = new();
 
@@ -35,6 +35,7 @@ internal sealed class ShardRecovery(
         stations.Scan.RestoreLookupDigest(state.LookupDigest);
         scores.Restore(state.Scores);
         RestoreClocks(state, nowMs);
+        channels.Restore(state);
         if (isExactlyOnce) outputs.Claim.Restore(state.Writer);
         foreach (var destination in state.Destinations)
         {
@@ -63,6 +64,7 @@ internal sealed class ShardRecovery(
     /// </summary>
     public byte[] Save()
     {
+        Write(ShardState.MergedChannelsFieldNumber, channels.All);
         writer.Number(ShardState.LookupDigestFieldNumber, stations.Scan.SavedLookupDigest);
         SaveClocks();
         writer.Text(ShardState.WriterFieldNumber, outputs.Claim.Writer);

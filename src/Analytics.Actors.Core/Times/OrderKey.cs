@@ -3,9 +3,11 @@ namespace Analytics.Actors.Core.Times;
 /// <summary>The place of a record in the time order of related topics. The fields after the time decide ties.</summary>
 /// <param name="Rank">The rank of the record's topic. Timers have the rank 0, so they precede the records of their millisecond.</param>
 /// <param name="Index">Orders the forwarded events of one record.</param>
-internal readonly record struct OrderKey(long TimeMs, int Rank = 0, int Partition = 0, long Offset = 0, int Index = 0)
+internal readonly record struct OrderKey(long TimeMs, int Rank = 0, int Partition = 0, long Offset = 0, int Index = 0) : IComparable<OrderKey>
 {
     public static OrderKey Last => new(long.MaxValue);
+
+    public int CompareTo(OrderKey other) => Precedes(other) ? -1 : Convert.ToInt32(other.Precedes(this));
 
     public bool Precedes(in OrderKey other) => TimeMs != other.TimeMs
         ? TimeMs < other.TimeMs

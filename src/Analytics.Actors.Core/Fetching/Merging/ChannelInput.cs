@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records.Timestamps;
@@ -10,7 +11,8 @@ namespace Analytics.Actors.Core.Fetching.Merging;
 /// The events that the devices of one shard have forwarded to this shard. While there are none, the sender's progress takes their place. The receiver
 /// asks for it only while it waits, so live traffic needs no further messages.
 /// </summary>
-internal sealed class ChannelInput(GroupMerge merge, Shard shard, InboundChannel channel, ReaderRequests requests)
+/// <param name="isRetired">See <see cref="MergedChannels"/>.</param>
+internal sealed class ChannelInput(GroupMerge merge, Shard shard, InboundChannel channel, bool isRetired, ReaderRequests requests)
     : MergeInput(merge, new InputProgress())
 {
     // The pause between requests grows while the responses stay the same. It is longer if only the clock waits.
@@ -27,6 +29,9 @@ internal sealed class ChannelInput(GroupMerge merge, Shard shard, InboundChannel
     public override bool HasMore => report.HasBacklog || report.Sequence >= channel.Next;
 
     public override bool HasBacklog => report.HasBacklog;
+
+    /// <summary>True if the channel is retired, and the shard has committed all of its entries.</summary>
+    public bool IsDrained => isRetired && entries.Count == 0 && (isEarlierRelease || (report.IsFinal && channel.Committed >= report.Sequence));
 
     private bool IsCaughtUp => !report.HasBacklog && CompleteMs >= neededMs;
 
@@ -96,7 +101,16 @@ internal sealed class ChannelInput(GroupMerge merge, Shard shard, InboundChannel
     /// <summary>Asks now and then while the sender is not awaited, to learn when its backlog ends or it responds again.</summary>
     public void Refresh(long nowMs)
     {
-        if ((IsStalled || report.HasBacklog) && nowMs - askedMs >= PollMaxMs) Ask(nowMs);
+        var awaitsEnd = isRetired && !report.IsFinal;
+        var isOutdated = IsStalled || report.HasBacklog || awaitsEnd;
+        if (isOutdated && nowMs - askedMs >= PollMaxMs) Ask(nowMs);
+    }
+
+    /// <summary>Leaves the merge. Later entries are applied on arrival.</summary>
+    public void Close()
+    {
+        channel.Unmerged = null;
+        Merge.Remove(this);
     }
 
     public override void ClockSetBack(long nowMs)
@@ -123,7 +137,8 @@ internal sealed class ChannelInput(GroupMerge merge, Shard shard, InboundChannel
         if (hasMoved) reportMs = nowMs;
         if (hasMoved || !progress.IsBlocked) Delivered();
         // The sender has responded after the request, so this time is never too late.
-        if (progress.HasCompleteAgeMs) Progress.Add(new InputEnd(progress.Sequence + 1, progress.AskedMs - progress.CompleteAgeMs));
+        if (progress.IsFinal) Progress.Add(new InputEnd(progress.Sequence + 1, long.MaxValue));
+        else if (progress.HasCompleteAgeMs) Progress.Add(new InputEnd(progress.Sequence + 1, progress.AskedMs - progress.CompleteAgeMs));
         var hasCaughtUp = progress is { HasBacklog: false, HasCompleteAgeMs: true } && progress.AskedMs - progress.CompleteAgeMs >= neededMs;
         if (hasMoved || hasCaughtUp) pollMs = PollMinMs;
         report = progress;
@@ -133,6 +148,7 @@ internal sealed class ChannelInput(GroupMerge merge, Shard shard, InboundChannel
     {
         var message = shard.Messages.NewMessage(channel.From);
         message.ProgressRequest = new ProgressRequest { Channel = channel.Name, AskedMs = nowMs, AgeMs = nowMs - neededMs };
+        if (isRetired) message.ProgressRequest.RetiredIn = shard.ConfigurationVersion;
         // An earlier release ignores the request. It acknowledges this duplicate, which shows its age.
         if (report.AskedMs < askedMs) message.Entries.Add(new MessageEntry { Channel = channel.Name });
         requests.Messages.Add(message);

@@ -13,13 +13,25 @@ internal sealed class ProgressReporter(Shard shard, TopicGroup devices, GroupMer
 {
     private const long AnnounceEveryMs = 2_000;
 
-    private readonly string channel = MessageChannel.Of(devices);
     private readonly BrokerContact brokers = shard.Progress.Brokers;
 
     // The progress before the next checkpoint, in the checkpoint that is being committed, and in the store.
     private (long Checkpoint, Snapshot Snapshot) current, taken;
     private Snapshot committed;
     private long announcedMs;
+    private OrderKey? earlierUntil;
+
+    public string Channel { get; } = MessageChannel.Of(devices);
+
+    /// <summary>Reports the end of a channel that this shard's pipeline no longer has. A shard with an older pipeline may yet get that channel.</summary>
+    public static void RespondForRetired(Shard shard, int to, ProgressRequest request, ReaderRequests requests)
+    {
+        if (!request.HasRetiredIn || shard.ConfigurationVersion < request.RetiredIn) return;
+        var message = shard.Messages.NewMessage(to);
+        var sequence = shard.Messages.LastSequenceFor(to, request.Channel);
+        message.Progress = new ProgressReport { Channel = request.Channel, AskedMs = request.AskedMs, Sequence = sequence, IsFinal = true };
+        requests.Messages.Add(message);
+    }
 
     /// <summary>Follows the shard's checkpoints. Call it after the merge has run, and before each checkpoint.</summary>
     public void Settle(long nowMs)
@@ -35,18 +47,17 @@ internal sealed class ProgressReporter(Shard shard, TopicGroup devices, GroupMer
         if (!shard.IsCommitting && !shard.Outputs.IsWaiting) committed = current.Snapshot;
         if (!merge.IsBehind(nowMs) || Math.Abs(nowMs - announcedMs) < AnnounceEveryMs) return;
         announcedMs = nowMs;
-        for (var to = 0; to < shard.Settings.ShardCount; to++) Send(to, new ProgressReport { Channel = channel, HasBacklog = true });
+        for (var to = 0; to < shard.Settings.ShardCount; to++) Send(to, new ProgressReport { Channel = Channel, HasBacklog = true });
     }
 
     public void Respond(int to, ProgressRequest request, long nowMs)
     {
-        if (request.Channel != channel) return;
         requests.NeedsEnds |= brokers.LastMs < nowMs - request.AgeMs && brokers.IsRecent(nowMs);
         var report = new ProgressReport
         {
-            Channel = channel,
+            Channel = Channel,
             AskedMs = request.AskedMs,
-            Sequence = shard.Messages.LastSequenceFor(to, channel),
+            Sequence = shard.Messages.LastSequenceFor(to, Channel),
             Position = PositionToReport() is { } position ? EventOrder.Of(position with { Index = int.MaxValue }) : null,
             HasBacklog = committed.HasBacklog || current.Snapshot.HasBacklog,
             IsBlocked = !brokers.IsRecent(nowMs) || (merge.Wait == WaitReason.Capacity && !shard.IsCommitting),
@@ -55,19 +66,16 @@ internal sealed class ProgressReporter(Shard shard, TopicGroup devices, GroupMer
         Send(to, report);
     }
 
-    // Timestamps can go back within a partition. Two full senders could then each hold the events of the other one forever.
+    // A sender that waits for its receivers must not hold them. It reports a position that lets them take its oldest event, and all events that
+    // it has left in other channels. Timestamps can go back within a partition, so its own position may be too early for that.
     private OrderKey? PositionToReport()
     {
         if (merge.Wait != WaitReason.Receivers) return committed.Position;
-        OrderKey? oldest = null;
-        for (var to = 0; to < shard.Settings.ShardCount; to++)
-        {
-            if (shard.Messages.PendingFor(to, channel) is not [var first, ..]) continue;
-            var key = EventsEnvelope.Parser.ParseFrom(first.Value).Records[0].Order.Key;
-            if (oldest?.Precedes(key) != true) oldest = key;
-        }
+        var oldest = Enumerable.Range(0, shard.Settings.ShardCount).SelectMany(to => shard.Messages.PendingFor(to, Channel).Take(1)).Min(KeyOf);
+        earlierUntil ??= merge.Earlier.SelectMany(last => shard.Messages.PendingFor(last.Destination.Partition, last.Destination.Topic)).Max(KeyOf);
+        return ((OrderKey?[])[committed.Position, oldest, merge.Earlier.Count > 0 ? earlierUntil : null]).Max();
 
-        return oldest is { } pending && committed.Position?.Precedes(pending) != false ? pending : committed.Position;
+        static OrderKey? KeyOf(OutboxEntry entry) => EventsEnvelope.Parser.ParseFrom(entry.Value).Records[0].Order?.Key;
     }
 
     private void Send(int to, ProgressReport report)

@@ -1,11 +1,12 @@
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tests.Core.Pipeline;
 using static Analytics.Actors.Tests.Core.Fetching.JoinNode;
 
 namespace Analytics.Actors.Tests.Core.Fetching;
 
-/// <summary>Checks backlogs whose lookup is newer than the records of its devices.</summary>
+/// <summary>Checks backlogs whose lookup is newer than the records of its devices, or is removed meanwhile.</summary>
 public sealed class LookupBacklogTests
 {
     private const string Sites = """
@@ -65,6 +66,41 @@ public sealed class LookupBacklogTests
             """, output);
         output.ToString().Contains("unknown-device", StringComparison.Ordinal).ShouldBe(isRejected);
     }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(3, false)]
+    [InlineData(3, true)]
+    public void Forwarded_items_keep_their_order_after_their_lookup_was_removed(int shards, bool keepsOtherLookup)
+    {
+        const string Other = """ "fixed": { "entries": { "S1": "X" } } """;
+        var options = new CoreNodeOptions { Shards = shards, RunLengthMax = 10, Adjust = settings => settings with { CallsMax = 5 } };
+        var node = Stopped(Joined($$""" "sites": { "source": "CHARGERS" }, {{Other}} """, "sites", "fixed"), options).Hold("m");
+        node.WriteHours();
+        node.Restart();
+        node.AdvanceWithEnds(3_000);
+        node.Joins().ShouldHaveSingleItem();
+
+        // The second restart shows that the shards remember the channel.
+        node.Restart(PipelineFiles.Valid(keepsOtherLookup ? Joined(Other, "fixed") : Joined("")));
+        node.AdvanceWithEnds(3_000);
+        node.Reading(5, Past + (6 * Hour) - Minute);
+        node.Calls.Clear();
+        node.Module("m", _ => CoreNode.Nothing).Restart();
+        node.AdvanceWithEnds(10_000);
+
+        node.RightJoins().ShouldBe(37);
+        node.Events.OfType<InputStalled>().ShouldBeEmpty();
+        node.Core.Running.ShouldAllBe(shard => shard.Channels.All.Count == (keepsOtherLookup ? 1 : 0));
+    }
+
+    private static string Joined(string lookups, params string[] used) => $$"""
+        { "lookups": { {{lookups}} },
+          "topics": { {{string.Concat(used.Select(name => $$""" "{{name}}": { "source": "READINGS", "station": { "lookup": "{{name}}", "by": "stationId" } }, """))}}
+                      "READINGS": { "fields": ["hour"] }, "PRICES": { "fields": ["price"] } },
+          "modules": { {{string.Concat(used.Select(name => $$""" "{{name}}": { "topics": ["{{name}}"] }, """))}}
+                       "m": { "topics": ["PRICES", "READINGS"], "trigger": { "event": ["READINGS"] } } } }
+        """;
 
     private static string Sample(int number) => $$"""{"charger":"C{{number % 3}}","n":{{number}}}""";
 
