@@ -127,7 +127,7 @@ internal sealed class PartitionInput(
         if (isReadingAhead) TryEndReadAhead();
         if (isReadingAhead || !isBegun) return;
         var (run, fetchedMs, loggedMs) = runs.Peek();
-        headIndex = HeadIndex(run.Records, nowMs);
+        headIndex = HeadIndex(run.Records, fetchedMs, nowMs);
         ref readonly var record = ref run.Records[headIndex];
         if ((Merge.IsOrdered ? TimeOf(record, fetchedMs) : new ArrivalTime(fetchedMs)) is not { } time) return;
         FetchedMs = fetchedMs;
@@ -183,13 +183,16 @@ internal sealed class PartitionInput(
 
     private static ArrivalTimes NewTimes(Shard shard, TopicPartition partition) => new(shard.Settings.Pipeline.HasEstimatedOrder(partition.Topic));
 
-    // At the end of a backlog, the records of other shards are heads too. Without them, the time since this shard's last record would look like a gap.
-    private int HeadIndex(ReadOnlySpan<LogRecord> records, long nowMs)
+    // The record of another shard is a head only in a backlog, and only if it must move the clock.
+    private int HeadIndex(ReadOnlySpan<LogRecord> records, long fetchedMs, long nowMs)
     {
-        var recentMs = nowMs - RecordAge.DeliveryMaxMs;
-        if (Merge.Intake.Clock.LimitMs >= recentMs || RecordTimestamp.Read(records[cursor.Index].TimestampMs) < recentMs) return cursor.Index;
+        var clock = Merge.Intake.Clock;
+        if (!clock.IsLagging) return cursor.Index;
         while (nextIndex < cursor.Index && records[nextIndex].Offset < Position) nextIndex++;
-        return Math.Min(nextIndex, cursor.Index);
+        // Without the last records of a backlog, the time since this shard's last record would look like a gap.
+        var endsBacklog = RecordAge.IsHistory(clock.LimitMs, nowMs) && !RecordAge.IsHistory(RecordTimestamp.Read(records[cursor.Index].TimestampMs), nowMs);
+        if (endsBacklog || nextIndex >= cursor.Index) return Math.Min(nextIndex, cursor.Index);
+        return nextIndex + times.FindAwaited(records[nextIndex..(cursor.Index + 1)], fetchedMs);
     }
 
     // Returns null if the time depends on records or on an end offset that the shard has yet to receive.

@@ -57,6 +57,26 @@ internal sealed class ArrivalTimes(bool isEstimated)
         return new ArrivalTime(timeMs - loggedMs > RecordAge.DeliveryMaxMs ? loggedMs : timeMs);
     }
 
+    /// <summary>
+    /// Returns the index of the record that decides when the last of these records is due. A late or an untimed record arrived after its newest
+    /// predecessor, even if the reader skips that predecessor.
+    /// </summary>
+    public int FindAwaited(ReadOnlySpan<LogRecord> records, long loggedMs)
+    {
+        var awaited = records.Length - 1;
+        var ownMs = RecordTimestamp.Read(records[awaited].TimestampMs);
+        var isTrusted = IsTrusted(ownMs, loggedMs);
+        if (isTrusted && isEstimated) return awaited;
+        var newestMs = Math.Max(PreviousMs, isTrusted ? ownMs + RecordAge.LiveMs : 0);
+        for (var index = 0; index < records.Length - 1; index++)
+        {
+            var timeMs = RecordTimestamp.Read(records[index].TimestampMs);
+            if (timeMs > newestMs && IsTrusted(timeMs, loggedMs)) (awaited, newestMs) = (index, timeMs);
+        }
+
+        return awaited;
+    }
+
     private static bool IsTrusted(long timeMs, long loggedMs) => timeMs >= Year2000Ms && timeMs - loggedMs <= RecordAge.LiveMs;
 
     private bool FindNextTrusted(long loggedMs, IEnumerable<LogRecord> following, bool hasMore)

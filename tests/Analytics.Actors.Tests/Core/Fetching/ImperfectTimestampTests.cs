@@ -1,5 +1,6 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Core.Records.Binary;
 using static Analytics.Actors.Tests.Core.Fetching.JoinNode;
 
 namespace Analytics.Actors.Tests.Core.Fetching;
@@ -25,6 +26,21 @@ public sealed class ImperfectTimestampTests
         node.Restart();
         node.RightJoins().ShouldBe(36);
         node.Events.OfType<RecordsOutOfOrder>().Select(records => records.Partition).Distinct().ShouldBe([new TopicPartition("READINGS", 0)]);
+    }
+
+    [Theory]
+    [InlineData(Past + Minute, 1)]
+    [InlineData(None, 0)]
+    public void A_record_waits_for_its_predecessor_of_another_shard(long timestamp, int outOfOrder)
+    {
+        var node = Stopped(shards: 2);
+        var other = Enumerable.Range(2, 9).Select(number => $"S{number}").First(id => Murmur2.Partition(id, 2) != Murmur2.Partition("S1", 2));
+        for (var hour = 0; hour < 3; hour++) node.Price(hour, Past + (hour * Hour));
+        node.Reading(1, Past + Hour, other);
+        node.Reading(1, timestamp);
+        node.Restart();
+        node.RightJoins().ShouldBe(1);
+        node.Events.OfType<RecordsOutOfOrder>().Count().ShouldBe(outOfOrder);
     }
 
     [Theory]

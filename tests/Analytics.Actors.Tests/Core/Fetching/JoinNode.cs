@@ -5,10 +5,11 @@ internal static class JoinNode
 {
     public const long Minute = 60_000, Hour = 60 * Minute, Past = CoreNode.StartMs - (6 * Hour);
 
-    public static CoreNode Stopped(int runLength = 10, string prices = "", string module = """ "trigger": { "event": ["READINGS"] } """) => Stopped($$"""
+    public static CoreNode Stopped(
+        int runLength = 10, int shards = 1, string prices = "", string module = """ "trigger": { "event": ["READINGS"] } """) => Stopped($$"""
         { "topics": { "READINGS": { "fields": ["hour"] }, "PRICES": { {{prices}} "fields": ["price"] } },
           "modules": { "m": { "topics": ["PRICES", "READINGS"], "requires": "any", {{module}} } } }
-        """, new CoreNodeOptions { RunLengthMax = runLength });
+        """, new CoreNodeOptions { RunLengthMax = runLength, Shards = shards });
 
     public static CoreNode Stopped(string pipeline, CoreNodeOptions options)
     {
