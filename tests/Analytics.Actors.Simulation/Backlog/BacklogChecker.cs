@@ -50,6 +50,7 @@ internal sealed class BacklogChecker
         public OfflineCalls(PipelineConfiguration pipeline, IReadOnlyList<LogRecord> records)
             : base(pipeline, records[0].TimestampMs, shards: 1, skipsIdleWork: true, divertsViewItems: false)
         {
+            foreach (var record in records) ReadAhead(record);
             foreach (var record in records)
             {
                 AdvanceTo(record.TimestampMs);

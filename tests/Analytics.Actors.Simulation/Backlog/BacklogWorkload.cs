@@ -13,6 +13,9 @@ namespace Analytics.Actors.Simulation;
 /// </summary>
 internal sealed class BacklogWorkload(World world, SimulatedLog log, Scenario scenario, bool isKeyed)
 {
+    // One more device sends records, which wait for an entry in vain.
+    private const int AssignedDevices = 4;
+
     private const string Text = """
         {
           "timeZone": "Z",
@@ -77,6 +80,8 @@ internal sealed class BacklogWorkload(World world, SimulatedLog log, Scenario sc
             Write(mix[world.Random.Next(mix.Length)], timeMs);
         }
 
+        // The first entry of a device must not be a live record, which only some owners of its shard would read ahead.
+        for (var device = 0; device < AssignedDevices; device++) Write("registry", timeMs, $"D{device}");
         // Idle timers follow the records only up to the last one of their group, which every shard sees in these topics.
         foreach (var topic in (string[])["registry", "PRICES", "LIMITS", "COUNTS"]) Write(topic, timeMs);
         return timeMs;
@@ -93,9 +98,10 @@ internal sealed class BacklogWorkload(World world, SimulatedLog log, Scenario sc
 
     private int PartitionsOf(string topic) => IsKeyed(topic) ? scenario.Shards : 2;
 
-    private void Write(string topic, long timeMs)
+    private void Write(string topic, long timeMs, string? chosenDevice = null)
     {
-        var (name, station, site, device) = ($"r{records.Count}", Draw("S", 4), Draw("X", 3), Draw("D", 5));
+        var (name, station, site) = ($"r{records.Count}", Draw("S", 4), Draw("X", 3));
+        var device = chosenDevice ?? Draw("D", topic == "registry" ? AssignedDevices : AssignedDevices + 1);
         // A keyed record for a station of another shard would be misrouted, and its order is not guaranteed.
         var note = !isKeyed && world.Chance(0.3) ? $"\"{site}\"" : "null";
         var value = Encoding.UTF8.GetBytes(topic switch

@@ -26,6 +26,9 @@ internal sealed class Checkers(Cluster cluster)
     private OutboxChecker? outboxes;
     private CommittedMessages? messages;
 
+    /// <summary>Occurs when a shard has raised an event.</summary>
+    public event Action<ShardEvent>? Raised;
+
     /// <summary>The committed messages between shards. Use it only at the end of a run.</summary>
     public CommittedMessages Messages => messages ??= new CommittedMessages(cluster.Store);
 
@@ -82,6 +85,7 @@ internal sealed class Checkers(Cluster cluster)
 
     public void OnEvent(SimulatedProcess process, ShardEvent happened)
     {
+        Raised?.Invoke(happened);
         switch (happened)
         {
             case EventApplied: EventsApplied++; break;

@@ -24,8 +24,6 @@ internal sealed class MovingViews(bool onlyAdds)
         Additions = [null, ("sites", First), ("sites", Second)],
         Cycle = [null, ("sites", Second), null, ("sites", Second), ("others", Third), ("others", Second)];
 
-    public bool RemovesLookup => !onlyAdds;
-
     /// <summary>Returns null if the views have no lookup in this version.</summary>
     public (string Name, Dictionary<string, string> Entries)? LookupOf(long version) =>
         onlyAdds ? Additions[Math.Min(version, Additions.Length) - 1] : Cycle[(version - 1) % Cycle.Length];

@@ -28,16 +28,10 @@ internal static class ReliabilitySimulator
 
     private static readonly ConcurrentDictionary<string, PipelineConfiguration> Pipelines = new();
 
-    private static PipelineConfiguration PipelineOf(
-        bool isBacklog, (string Name, Dictionary<string, string> Entries)? lookup, bool keepsLookup = false)
+    private static PipelineConfiguration PipelineOf(bool isBacklog, (string Name, Dictionary<string, string> Entries)? lookup)
     {
-        // Known limitation: after the last lookup of a source is removed, a charger's items for its own station can overtake earlier ones.
-        // Another view therefore keeps a lookup in the seeds that remove one.
-        var kept = keepsLookup
-            ? """ "KEPT": { "source": "frames", "ocpp": "status", "station": { "lookup": "kept", "by": "charger" } }, """ : "";
         var limit = isBacklog ? "" : """ "offlineAfter": "12s", """;
         var lookups = lookup is var (name, entries) ? $$""" "{{name}}": { "entries": {{JsonSerializer.Serialize(entries)}} } """ : "";
-        if (keepsLookup) lookups += $$"""{{(lookup is null ? "" : ",")}} "kept": { "entries": {{JsonSerializer.Serialize(Sites)}} } """;
         var station = lookup is null ? "" : $$""", "station": { "lookup": "{{lookup.Value.Name}}", "by": "charger" }""";
         return Pipelines.GetOrAdd($$"""
             { "timeZone": "Z",
@@ -45,7 +39,7 @@ internal static class ReliabilitySimulator
               "lookups": { {{lookups}} },
               "topics": {
                 "STATES": { "source": "frames", "start": "earliest", {{limit}} "ocpp": "availability" },
-                "ATTEMPTS": { "source": "frames", "ocpp": "attempts" }, {{kept}}
+                "ATTEMPTS": { "source": "frames", "ocpp": "attempts" },
                 "{{MovingViews.States}}": { "source": "frames", {{limit}} "ocpp": "availability" {{station}} },
                 "{{MovingViews.Attempts}}": { "source": "frames", "ocpp": "attempts" {{station}} } },
               "modules": { "alerts": { "topics": ["STATES"], "retries": 10, "callTimeout": "5min" } } }
@@ -98,7 +92,7 @@ internal static class ReliabilitySimulator
         });
 
         PipelineConfiguration PipelineOfVersion(long version) =>
-            PipelineOf(isBacklog, moving is null ? ("sites", Sites) : moving.LookupOf(version), moving is { RemovesLookup: true });
+            PipelineOf(isBacklog, moving is null ? ("sites", Sites) : moving.LookupOf(version));
     }
 
     // The frames of one charger are log entries, whose key is the host of a shipper.
