@@ -161,9 +161,10 @@ internal readonly struct SeriesRoutes(IList<SeriesRouteState> routes, TopicConfi
     {
         var old = route.Steps[^1];
         var newest = new CarriedItemState { Item = route.NewestItem, TimestampMs = route.NewestTimestampMs, TimeMs = old.UntilMs };
+        Send(old.Station, new Handover(HandoverKind.End), newest);
+        if (ReturnMs(route, station, newest.TimeMs) is { } returnMs) newest = At(newest, returnMs, [], returnMs);
         var time = layout.TimeSlot < 0
             ? ByteString.Empty : ByteString.CopyFrom(CarriedReadings.Find(layout, newest, layout.TimeSlot).Of(newest.Item.Span));
-        Send(old.Station, new Handover(HandoverKind.End), newest);
         for (var column = 0; column < layout.Columns.Length; column++)
         {
             if (CarriedOf(route, column) is not { } carried) continue;
@@ -173,7 +174,7 @@ internal readonly struct SeriesRoutes(IList<SeriesRouteState> routes, TopicConfi
                 continue;
             }
 
-            var step = new RouteStepState { Station = station, FromMs = long.MinValue, UntilMs = old.UntilMs, Time = time, TimestampMs = newest.TimestampMs };
+            var step = new RouteStepState { Station = station, FromMs = long.MinValue, UntilMs = newest.TimeMs, Time = time, TimestampMs = newest.TimestampMs };
             Append(carried.Steps, step);
             if (carried.Newest is { } level) BeginLevel(step, column, level);
         }
@@ -182,6 +183,10 @@ internal readonly struct SeriesRoutes(IList<SeriesRouteState> routes, TopicConfi
         if (layout.TracksTransactions) Send(station, new Handover(HandoverKind.Begin), newest);
         Append(route.Steps, new RouteStepState { Station = station, UntilMs = old.UntilMs });
     }
+
+    // A device may return before a key has sent another sample. Its series must then begin after the end that the station already has.
+    private static long? ReturnMs(SeriesRouteState route, string station, long beginMs) =>
+        route.Steps.LastOrDefault(step => step.Station == station)?.UntilMs is { } endMs && endMs >= beginMs ? endMs + 1 : null;
 
     private void BeginLevel(RouteStepState step, int column, CarriedItemState level)
     {
@@ -198,10 +203,9 @@ internal readonly struct SeriesRoutes(IList<SeriesRouteState> routes, TopicConfi
     {
         if (carried.Newest is not { } reading) return;
         Append(carried.Steps, new RouteStepState { Station = route.Steps[^1].Station, UntilMs = reading.TimeMs });
-        // A device may return before it has sent another reading. The counter must then begin after the end that this station already has.
-        if (route.Steps.LastOrDefault(step => step.Station == station)?.UntilMs is { } endMs && endMs >= reading.TimeMs)
+        if (ReturnMs(route, station, reading.TimeMs) is { } returnMs)
         {
-            carried.Newest = reading = At(reading, endMs + 1, [], endMs + 1);
+            carried.Newest = reading = At(reading, returnMs, [], returnMs);
             Append(carried.Steps, new RouteStepState { UntilMs = reading.TimeMs });
             if (carried.Suspect?.TimeMs <= reading.TimeMs) carried.Suspect = null;
         }

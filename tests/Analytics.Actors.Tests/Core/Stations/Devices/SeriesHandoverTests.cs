@@ -62,6 +62,55 @@ public class SeriesHandoverTests
         rig.Hours("A", "D", "status").ShouldBe([1, 0.5, 0, 0, 0, 0]);
     }
 
+    [Theory]
+    [InlineData("kw", 10)]
+    [InlineData("status", 1)]
+    public void A_connector_that_is_silent_while_its_device_leaves_and_returns_loses_nothing(string series, double hourly)
+    {
+        var moving = WithGauge("1h");
+        for (var minute = 0; minute <= 360; minute += 5)
+        {
+            if (minute is 130 or 140) moving.Assign(minute, "D", minute == 130 ? "B" : "A", "D");
+            if (minute % 60 == 0) Gauge(moving, minute, "silent", 10);
+            Gauge(moving, minute, "busy", 0);
+        }
+
+        Sum(moving, "silent", series).ShouldBe(Enumerable.Repeat(hourly, 6), 1e-6);
+    }
+
+    private static LookupRig WithGauge(string maxGap)
+    {
+        var moving = new LookupRig($$"""
+            { "timeZone": "Z", "lookups": { "sites": { {{FromTopic}} } },
+              "topics": { "METERS": { "station": { "lookup": "sites", "by": "device" }, "time": "t", "period": "1h", "window": 6, "fill": "missing",
+                "shape": { "kind": "grid", "times": "times", "keys": "gun", "series": [
+                  { "from": "kw", "kind": "gauge", "maxGap": "{{maxGap}}" }, { "from": "status", "kind": "state", "in": ["Charging"] } ] } } },
+              "modules": { "meter": { "topics": ["METERS"] } } }
+            """);
+        moving.Assign(0, "D", "A", "D");
+        return moving;
+    }
+
+    private static void Gauge(LookupRig moving, int minute, string gun, double? kw, string device = "D") =>
+        moving.Produce("METERS", minute, device, new { device, gun, t = Ms(minute), kw, status = "Charging" });
+
+    // Closes the first six hours of both sites, and adds up one series of a connector.
+    private static double[] Sum(LookupRig moving, string gun, string series)
+    {
+        var hours = new double[6];
+        foreach (var site in (string[])["A", "B"])
+        {
+            moving.Assign(0, "clock-" + site, site, "clock-" + site);
+            Gauge(moving, 361, "clock", 0, "clock-" + site);
+            var input = moving.Node.Calls.Last(call => call.Station == site).Input;
+            var column = input["gun"]!.AsArray().Select(key => (string)key!).ToList().IndexOf($"D/{gun}");
+            var rows = input[series]!.AsArray();
+            for (var back = 1; back <= rows.Count && column >= 0; back++) hours[^back] += (double?)rows[^back]![column] ?? 0;
+        }
+
+        return hours;
+    }
+
     [Fact]
     public void A_state_continues_if_a_deleted_entry_is_restored()
     {
