@@ -190,13 +190,16 @@ internal readonly struct SeriesRoutes(IList<SeriesRouteState> routes, TopicConfi
 
     private void BeginLevel(RouteStepState step, int column, CarriedItemState level)
     {
+        var isCorrection = step.FromMs != long.MinValue;
         step.FromMs = level.TimeMs;
         var ageMs = step.UntilMs - level.TimeMs;
-        if (layout.Columns[column].Kind == SeriesKind.Gauge
-            && !layout.Aggregations.Any(used => used.Column == column && ageMs <= used.Sampling.MaxGapMs))
-            return;
-        var handover = new Handover(ageMs == 0 ? HandoverKind.Begin : HandoverKind.Hold, Handover.BitOf(column));
-        Send(step.Station, handover, ageMs == 0 ? level : At(level, step.UntilMs, step.Time.Span, step.TimestampMs));
+        var isGauge = layout.Columns[column].Kind == SeriesKind.Gauge;
+        if (isGauge && !layout.Aggregations.Any(used => used.Column == column && ageMs <= used.Sampling.MaxGapMs)) return;
+        var bit = Handover.BitOf(column);
+        var held = ageMs == 0 ? level : At(level, step.UntilMs, step.Time.Span, step.TimestampMs);
+        Send(step.Station, new Handover(ageMs == 0 ? HandoverKind.Begin : HandoverKind.Hold, bit), held);
+        // The gap of a gauge counts from its sample, not from the move.
+        if (isGauge && (ageMs > 0 || isCorrection)) Send(step.Station, new Handover(HandoverKind.Rate, bit, ageMs), held);
     }
 
     private void BeginCounter(SeriesRouteState route, CarriedSeriesState carried, int column, string station)

@@ -24,6 +24,9 @@ internal sealed class Aggregator(Aggregation definition)
     private PeriodCells cells = new(0, []);
     private long previousMs, suspectMs, coveredMs;
 
+    // How old the previous value of a gauge was when another station handed it over.
+    private long previousAgeMs;
+
     // A partial copy has only the cells from this period on. It reads the earlier cells from the original.
     private long cellsFrom = long.MinValue;
     private Aggregator? original;
@@ -40,7 +43,7 @@ internal sealed class Aggregator(Aggregation definition)
     public long NeededUntilMs => double.IsNaN(previous) ? long.MinValue : Kind switch
     {
         SeriesKind.State => long.MaxValue,
-        SeriesKind.Gauge => previousMs + definition.Sampling.MaxGapMs,
+        SeriesKind.Gauge => HeldUntilMs,
         SeriesKind.Counter => previousMs + CounterSilenceMaxMs,
         _ => previousMs,
     };
@@ -52,6 +55,7 @@ internal sealed class Aggregator(Aggregation definition)
 
     public long SizeBytes => 120 + cells.Values.Length * sizeof(double);
 
+    private long HeldUntilMs => previousMs - previousAgeMs + definition.Sampling.MaxGapMs;
     private SeriesKind Kind => definition.Sampling.Kind;
     private SeriesAggregate Aggregate => definition.Sampling.Aggregate;
 
@@ -116,7 +120,9 @@ internal sealed class Aggregator(Aggregation definition)
     {
         if (sample.Phase == SamplePhase.PeakRate)
         {
-            if (values[definition.Column] > peakRate) peakRate = values[definition.Column];
+            var value = values[definition.Column];
+            if (Kind == SeriesKind.Counter && value > peakRate) peakRate = value;
+            if (Kind == SeriesKind.Gauge && value >= 0 && previousMs == sample.TimeMs) previousAgeMs = (long)value;
             return;
         }
 
@@ -138,7 +144,7 @@ internal sealed class Aggregator(Aggregation definition)
     public void HoldUntil(long timeMs, in Periods periods)
     {
         if (double.IsNaN(previous) || Kind is not (SeriesKind.Gauge or SeriesKind.State)) return;
-        var untilMs = Kind == SeriesKind.Gauge ? Math.Min(timeMs, previousMs + definition.Sampling.MaxGapMs) : timeMs;
+        var untilMs = Kind == SeriesKind.Gauge ? Math.Min(timeMs, HeldUntilMs) : timeMs;
         Cover(previousMs, untilMs, previous, periods);
     }
 
@@ -162,7 +168,7 @@ internal sealed class Aggregator(Aggregation definition)
         FirstPeriodMs = periods.StartOf(cells.First), Cells = { cells.Values.ToArray() }, PreviousMs = previousMs, Previous = previous,
         SuspectMs = suspectMs, Suspect = suspect, PeakRate = peakRate, BeforeReset = beforeReset, CoveredMs = coveredMs,
         Anomalies = { anomalies.Take((int)CounterAnomaly.Stale) }, StaleSteps = anomalies.ElementAtOrDefault((int)CounterAnomaly.Stale),
-        Unchanged = steps.Unchanged, StepMs = steps.StepMs, Step = steps.Step, IsolatedSteps = steps.Isolated,
+        Unchanged = steps.Unchanged, StepMs = steps.StepMs, Step = steps.Step, IsolatedSteps = steps.Isolated, PreviousAgeMs = previousAgeMs,
     };
 
     public void Restore(AggregationState state, in Periods periods)
@@ -170,6 +176,7 @@ internal sealed class Aggregator(Aggregation definition)
         cells = new PeriodCells(periods.NearestTo(state.FirstPeriodMs), [.. state.Cells]);
         previousMs = state.PreviousMs;
         previous = state.Previous;
+        previousAgeMs = state.PreviousAgeMs;
         suspectMs = state.SuspectMs;
         suspect = state.Suspect;
         peakRate = state.PeakRate;
@@ -220,6 +227,7 @@ internal sealed class Aggregator(Aggregation definition)
         HoldUntil(timeMs, periods);
         previousMs = timeMs;
         previous = value;
+        previousAgeMs = 0;
         Combine(periods.IndexOf(timeMs), value, 0, periods);
     }
 

@@ -17,7 +17,7 @@ internal enum HandoverKind
     /// <summary>An earlier value of a gauge or state still holds at the time of the item.</summary>
     Hold,
 
-    /// <summary>The item passes on the highest rate of a counter.</summary>
+    /// <summary>The item passes on the highest rate of a counter, or the age of a held gauge in ms.</summary>
     Rate,
 
     /// <summary>All series of the key end at the old station.</summary>

@@ -15,7 +15,7 @@ internal enum SamplePhase : byte
     /// <summary>The key has moved to another station. No earlier value carries over.</summary>
     End = 4,
 
-    /// <summary>The values are not readings, but the highest rates that the counters had at the previous station.</summary>
+    /// <summary>The values are not readings, but the highest rates of the counters and the ages of the gauges at the previous station.</summary>
     PeakRate = 5,
 
     /// <summary>The device has left the station, so its states do not hold. This phase precedes all others of the same time.</summary>

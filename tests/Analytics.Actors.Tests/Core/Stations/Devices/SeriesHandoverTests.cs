@@ -78,6 +78,20 @@ public class SeriesHandoverTests
         Sum(moving, "silent", series).ShouldBe(Enumerable.Repeat(hourly, 6), 1e-6);
     }
 
+    [Theory]
+    [InlineData(false, 2)]
+    [InlineData(true, 3)]
+    public void A_move_does_not_restart_the_gap_of_a_gauge(bool hasLateValue, int hours)
+    {
+        var moving = WithGauge("70min");
+        Gauge(moving, 0, "g", 10);
+        Gauge(moving, 59, "g", null);
+        moving.Assign(60, "D", "B", "D");
+        Gauge(moving, 300, "g", null);
+        if (hasLateValue) Gauge(moving, 59, "g", 20);
+        Sum(moving, "g", "kw").Count(kw => kw > 0).ShouldBe(hours);
+    }
+
     private static LookupRig WithGauge(string maxGap)
     {
         var moving = new LookupRig($$"""
