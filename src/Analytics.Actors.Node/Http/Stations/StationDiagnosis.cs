@@ -66,7 +66,7 @@ internal sealed class StationDiagnosis
     // The dashboard's overview highlights lag above the same number.
     private const long BacklogRecords = 1_000;
 
-    private static readonly TimeSpan StuckAfter = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan SlowAfter = TimeSpan.FromSeconds(5), StuckAfter = TimeSpan.FromSeconds(30);
 
     // Older warnings about accepted records do not describe the current window contents.
     private static readonly TimeSpan WarningMaxAge = TimeSpan.FromHours(1);
@@ -145,7 +145,7 @@ internal sealed class StationDiagnosis
             : IsUnknown ? [OfUnknown(), .. OfWaits()] :
         [
             .. OfStation(), .. OfGuns(), .. OfEntries(), .. OfOpenPeriods(), .. OfNew(),
-            .. OfRecords(isLost: true), .. OfModules(isProblem: true), .. OfStuckCalls(), .. OfRecords(isLost: false), .. OfCharger(),
+            .. OfRecords(isLost: true), .. OfModules(isProblem: true), .. OfSlowCalls(), .. OfRecords(isLost: false), .. OfCharger(),
             .. OfLag(), .. OfAbsent(), .. OfModules(isProblem: false), .. OfReasons(),
         ];
         var findings = found.OrderByDescending(finding => finding.IsProblem).ToList();
@@ -212,7 +212,8 @@ internal sealed class StationDiagnosis
             : isOk && station.Windows.Any(window => window.FirstPeriod is not null) ? "The station's first period has not closed yet."
             : modules.TrueForAll(module => module.State == NotCalled) ? "No module was called recently."
             : "No module has a result.";
-        return isOk ? $"OK. {results}" : OfGuns().Any() ? $"{findings[0].What} {results}" : $"{results} {findings[0].What}";
+        if (isOk) return OfSlowCalls().FirstOrDefault() is { } slow ? $"OK. {results} {slow.What}" : $"OK. {results}";
+        return OfGuns().Any() ? $"{findings[0].What} {results}" : $"{results} {findings[0].What}";
     }
 
     private Finding OfUnknown() => new(
@@ -335,14 +336,15 @@ internal sealed class StationDiagnosis
                 WaitViews.Cause(wait), WaitViews.Detail(wait, nowMs), WaitViews.NextCommand(wait), nowMs - wait.SinceMs >= StuckAfter.TotalMilliseconds);
     }
 
-    // An earlier result does not excuse a stuck call. A call may run for its whole timeout, so it is not stuck before that.
-    private IEnumerable<Finding> OfStuckCalls() =>
+    // An earlier result does not excuse a slow call. A call may run for its whole timeout, so it is only a note before that.
+    private IEnumerable<Finding> OfSlowCalls() =>
         from call in station.Calls.Where(call => call.CapturedMs is not null).OrderBy(call => call.CapturedMs).DistinctBy(call => call.Module)
         let age = now - DateTimeOffset.FromUnixTimeMilliseconds(call.CapturedMs!.Value)
-        where age >= StuckAfter && age.TotalMilliseconds >= (pipeline.Modules.GetValueOrDefault(call.Module)?.CallTimeoutMs ?? 0)
+        let isStuck = age >= StuckAfter && age.TotalMilliseconds >= (pipeline.Modules.GetValueOrDefault(call.Module)?.CallTimeoutMs ?? 0)
+        where isStuck || (age >= SlowAfter && modules.Exists(module => module.Module == call.Module && module.State == Succeeds))
         select new Finding(
             $"A call of module {call.Module} has been pending for {Rounded(age)}.", $"State: {call.State}. Attempts: {call.Attempts}.",
-            "analytics modules list");
+            "analytics modules list", isStuck);
 
     // Few stations send every topic, for example because they have no solar panels. Missing data is a problem only if no module can work
     // without it.

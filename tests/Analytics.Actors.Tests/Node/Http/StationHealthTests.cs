@@ -29,6 +29,7 @@ public sealed class StationHealthTests
 
     [Theory]
     [InlineData(false, 29, true, "OK. Module calls are in progress.")]
+    [InlineData(true, 20, true, "OK. All modules have results. A call of module m has been pending for 20 s.")]
     [InlineData(true, 300, false, "All modules have results. A call of module m has been pending for 5 min.")]
     public void A_pending_call_is_a_problem_only_if_it_is_old(bool hasResult, int seconds, bool isOk, string summary)
     {
