@@ -155,7 +155,8 @@ internal sealed class SimulatedStation
     /// <summary>The time from which the station sends records. The fleet sets it.</summary>
     public long ActiveFromMs { get; set; }
 
-    public const int LagMsMax = 6_000;
+    /// <summary>The lag stays well below the 5 s after which a node reports a record as out of order.</summary>
+    public const int LagMsMax = 3_000;
 
     /// <summary>
     /// Turns this instance into another station with the same equipment, so that a caller can simulate a million stations without storing

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using Analytics.Actors.Core.Times;
 using Analytics.Actors.Tool.Demo;
 using Analytics.Actors.Tool.Demo.Fleet;
 
@@ -206,6 +207,17 @@ public class StationFleetTests
             .Count(station => station.Zip(station.Skip(1)).Any(pair => pair.Second.TimestampMs < pair.First.TimestampMs));
         jumpsBack.ShouldBeInRange(5, 20);
         records.GroupBy(record => record.Key!).Count(station => station.Max(record => record.TimestampMs) < StartMs + 12_000).ShouldBe(5);
+    }
+
+    [Fact]
+    public void No_record_is_late_enough_for_a_warning()
+    {
+        var newestMs = 0L;
+        foreach (var record in HalfMinute.Value.Where(record => record.Expectation.Bad is null))
+        {
+            newestMs = Math.Max(newestMs, record.TimestampMs);
+            (newestMs - record.TimestampMs).ShouldBeLessThan(RecordAge.LiveMs - 1_000);
+        }
     }
 
     [Fact]
