@@ -40,6 +40,7 @@ internal sealed class PositionLookup : IDisposable
     private Task<IReadOnlyDictionary<string, int>>? pendingCounts;
     private readonly ClientLogger logger;
     private readonly OffsetLookup lookup;
+    private readonly PartitionOffsets starts, ends;
     private readonly string group;
     private readonly TimeSpan timeout;
     private readonly IConsumer<byte[]?, byte[]?> reader;
@@ -59,6 +60,8 @@ internal sealed class PositionLookup : IDisposable
         logger = new ClientLogger("positions", log);
         this.timeout = timeout ?? DefaultTimeout;
         lookup = new OffsetLookup(options, logger, this.timeout);
+        starts = new PartitionOffsets((partitions, limit) => ListOffsets(partitions, FirstOffset, limit), logger.Warning);
+        ends = new PartitionOffsets((partitions, limit) => ListOffsets(partitions, EndOffset, limit), logger.Warning);
         // A broker serves one request per connection at a time, so a fetch that waits at the end of a log would delay the next lookup.
         var configuration = options.WithShortFetchWait().ForReader("positions", group);
         // The end-of-partition event shows that the requested record does not exist.
@@ -72,6 +75,9 @@ internal sealed class PositionLookup : IDisposable
 
     /// <summary>The authorization errors that this lookup and the consumers have encountered.</summary>
     public AclErrors Denials { get; } = new();
+
+    /// <inheritdoc cref="PartitionOffsets.ErrorOf"/>
+    public string? ErrorOf(TopicPartition partition) => ends.ErrorOf(partition) ?? starts.ErrorOf(partition);
 
     /// <summary>Returns the group's committed offsets. Partitions without a committed offset are omitted.</summary>
     public Task<IReadOnlyDictionary<TopicPartition, long>> CommittedAsync(IReadOnlyCollection<TopicPartition> partitions) =>
@@ -97,21 +103,21 @@ internal sealed class PositionLookup : IDisposable
 
     /// <summary>Returns the end offsets of the partitions. Partitions whose broker reports no offset are omitted.</summary>
     public Task<IReadOnlyDictionary<TopicPartition, long>> EndsAsync(IReadOnlyList<TopicPartition> partitions) =>
-        QueryAsync<IReadOnlyDictionary<TopicPartition, long>>("fetch the end offsets", () => Offsets(partitions, EndOffset));
+        QueryAsync<IReadOnlyDictionary<TopicPartition, long>>("fetch the end offsets", () => ends.Read(partitions, timeout));
 
     /// <summary>
     /// Returns the last stable offsets of the partitions whose leaders respond. It does not wait for other queries, and an unavailable broker or
     /// partition does not fail the others. Do not call this method after disposal.
     /// </summary>
-    /// <param name="mayRefresh">True to look up the leaders again if some partitions have no result.</param>
+    /// <param name="mayRefresh">True to retry the partitions that have failed, and to look up the leaders again if some have no result.</param>
     public async Task<IReadOnlyDictionary<TopicPartition, long>> ReachableEndsAsync(IReadOnlyList<TopicPartition> partitions, bool mayRefresh)
     {
-        var requests = ByLeader(partitions).Select(led => TryAsync(() => Offsets(led.Partitions, EndOffset, EndsLimit)));
+        var requests = ByLeader(partitions).Select(led => TryAsync(() => ends.Read(led.Partitions, EndsLimit, retriesFailed: mayRefresh)));
         var responses = await Task.WhenAll(requests).ConfigureAwait(false);
-        var ends = responses.SelectMany(response => response ?? []).ToDictionary();
-        if (mayRefresh && ends.Count < partitions.Count)
+        var found = responses.SelectMany(response => response ?? []).ToDictionary();
+        if (mayRefresh && found.Count < partitions.Count)
             _ = PartitionCountsAsync().ContinueWith(static refreshed => refreshed.Exception, TaskScheduler.Default);
-        return ends;
+        return found;
 
         static Task<Dictionary<TopicPartition, long>?> TryAsync(Func<Dictionary<TopicPartition, long>> query) => Task.Run(() =>
         {
@@ -270,8 +276,8 @@ internal sealed class PositionLookup : IDisposable
         {
             try
             {
-                var first = Offsets(partitions, FirstOffset);
-                var end = Offsets(partitions, EndOffset);
+                var first = starts.Read(partitions, timeout);
+                var end = ends.Read([.. first.Keys], timeout);
                 foreach (var partition in partitions)
                 {
                     if (first.TryGetValue(partition, out var low) && end.TryGetValue(partition, out var high)) ranges[partition] = new LogRange(low, high);
@@ -290,13 +296,13 @@ internal sealed class PositionLookup : IDisposable
             .ToDictionary(range => range.Key, range => new PartitionLogInfo(range.Value, found.GetValueOrDefault(range.Key), counts[range.Key.Topic]));
     }
 
-    private Dictionary<TopicPartition, long> Offsets(IReadOnlyList<TopicPartition> partitions, long place, TimeSpan? limit = null)
+    private Dictionary<TopicPartition, long> ListOffsets(IReadOnlyList<TopicPartition> partitions, long place, TimeSpan limit)
     {
         var requested = partitions.Select(partition => new TopicPartitionTimestamp(partition.ToClient(), new Timestamp(place, TimestampType.CreateTime)));
         List<TopicPartitionOffsetError> responses;
         try
         {
-            responses = reader.OffsetsForTimes(requested, limit ?? timeout).ConvertAll(response => new TopicPartitionOffsetError(response, ErrorCode.NoError));
+            responses = reader.OffsetsForTimes(requested, limit).ConvertAll(response => new TopicPartitionOffsetError(response, ErrorCode.NoError));
         }
         catch (TopicPartitionOffsetException partialFailure)
         {
@@ -308,15 +314,15 @@ internal sealed class PositionLookup : IDisposable
     }
 
     /// <summary>Returns the digest of the record at each offset, or null if that offset has no record. Partitions that time out are omitted.</summary>
-    private Dictionary<TopicPartition, RecordDigest?> Records(Dictionary<TopicPartition, long> offsets)
+    private Dictionary<TopicPartition, RecordDigest?> Records(Dictionary<TopicPartition, long> wanted)
     {
         var found = new Dictionary<TopicPartition, RecordDigest?>();
-        reader.Assign(offsets.Select(offset => new PartitionOffset(offset.Key, offset.Value).ToClient()));
+        reader.Assign(wanted.Select(offset => new PartitionOffset(offset.Key, offset.Value).ToClient()));
         try
         {
             var begun = System.Diagnostics.Stopwatch.StartNew();
             var refused = 0;
-            while (found.Count + refused < offsets.Count && timeout - begun.Elapsed is var left && left > TimeSpan.Zero)
+            while (found.Count + refused < wanted.Count && timeout - begun.Elapsed is var left && left > TimeSpan.Zero)
             {
                 ConsumeResult<byte[]?, byte[]?>? result;
                 try
@@ -333,7 +339,7 @@ internal sealed class PositionLookup : IDisposable
 
                 if (result is null) break;
                 var partition = result.TopicPartition.ToCore();
-                if (!offsets.TryGetValue(partition, out var offset) || found.ContainsKey(partition)) continue;
+                if (!wanted.TryGetValue(partition, out var offset) || found.ContainsKey(partition)) continue;
                 found[partition] = !result.IsPartitionEOF && result.Offset.Value == offset
                     ? RecordDigest.Of(result.Message.Timestamp.Type == TimestampType.NotAvailable ? -1 : result.Message.Timestamp.UnixTimestampMs,
                         result.Message.Value ?? [])

@@ -239,7 +239,8 @@ internal sealed class SourceOpener : IAsyncDisposable
     {
         foreach (var partition in unopened.Keys.Where(partition => !lookup.Denials.All.ContainsKey(partition.ToString())
             && !lookup.Denials.All.ContainsKey(partition.Topic)))
-            observer.PartitionStopped(partition, BrokerUnavailable);
+            observer.PartitionStopped(
+                partition, lookup.ErrorOf(partition) is { } error ? $"Cannot fetch the partition's offsets; retrying. Cause: {error}" : BrokerUnavailable);
     }
 
     private async Task PollAsync(IReadOnlyDictionary<string, int> partitions)
