@@ -14,8 +14,9 @@ internal sealed class LogEndWatch(PositionLookup lookup, Action<LogEndsSeen> pos
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
-    // Every record with an old timestamp can cause a request, and every response is processed by all shards.
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
+    // Every record with an old timestamp can cause a request, and managed services limit their rate. The pause therefore grows while requests keep
+    // coming. Those records are already seconds old.
+    private const int PauseMinMs = 20, PauseMaxMs = 250;
 
     private readonly CancellationTokenSource stopping = new();
     private readonly SemaphoreSlim requests = new(0);
@@ -44,6 +45,7 @@ internal sealed class LogEndWatch(PositionLookup lookup, Action<LogEndsSeen> pos
     private async Task RunAsync()
     {
         var reportedAt = time.GetTimestamp();
+        var (pauseMs, requestedAt) = (PauseMinMs, reportedAt);
         for (var isDue = true; !stopping.IsCancellationRequested;)
         {
             while (await requests.WaitAsync(0).ConfigureAwait(false)) continue;
@@ -57,7 +59,13 @@ internal sealed class LogEndWatch(PositionLookup lookup, Action<LogEndsSeen> pos
                 warn($"Cannot fetch the end offsets of the source partitions; retrying. Cause: {failure.Message}");
             }
 
-            if (!isDue) await Task.Delay(Pause, stopping.Token).ConfigureAwait(false);
+            if (!isDue)
+            {
+                var wasIdle = time.GetElapsedTime(requestedAt) >= Interval / 2;
+                (pauseMs, requestedAt) = (wasIdle ? PauseMinMs : Math.Min(2 * pauseMs, PauseMaxMs), time.GetTimestamp());
+                await Task.Delay(pauseMs, stopping.Token).ConfigureAwait(false);
+            }
+
             isDue = time.GetElapsedTime(reportedAt) >= Interval
                 || !await requests.WaitAsync(TimerAlignment.Until(Interval), stopping.Token).ConfigureAwait(false);
         }
