@@ -66,9 +66,10 @@ internal sealed record KafkaClientOptions
         new KafkaClientOptions { BootstrapServers = bootstrapServers }.WithShortFetchWait();
 
     /// <summary>These options with the fetch wait of <see cref="ForEmbeddedBroker"/>, unless the user has set a wait.</summary>
-    public KafkaClientOptions WithShortFetchWait() => Consumer.ContainsKey(FetchWait) || Common.ContainsKey(FetchWait)
-        ? this
-        : this with { Consumer = new Dictionary<string, string>(Consumer) { [FetchWait] = "5" } };
+    public KafkaClientOptions WithShortFetchWait() =>
+        HasFetchWait ? this : this with { Consumer = new Dictionary<string, string>(Consumer) { [FetchWait] = "5" } };
+
+    private bool HasFetchWait => Consumer.ContainsKey(FetchWait) || Common.ContainsKey(FetchWait);
 
     /// <summary>Validates the options. Returns one message per invalid key, with its value and the fix.</summary>
     public IReadOnlyList<string> Problems()
@@ -181,7 +182,8 @@ internal sealed record KafkaClientOptions
         var config = ForReader(role, group);
         config["queued.min.messages"] = "1";
         // A broker serves one fetch at a time, so a partition whose turn has come waits for a fetch of partitions that have no new records.
-        if (!int.TryParse(config.GetValueOrDefault(FetchWait), out var waitMs) || waitMs > PacedFetchWaitMs) config[FetchWait] = Invariant(PacedFetchWaitMs);
+        // An explicit wait stays, because tiered storage before Kafka 3.8 cancels a remote read that takes longer.
+        if (!HasFetchWait) config[FetchWait] = Invariant(PacedFetchWaitMs);
         return config;
     }
 

@@ -44,6 +44,15 @@ public class ManagedServiceTests
         (options with { Consumer = new Dictionary<string, string> { ["fetch.wait.max.ms"] = "70" } }).WithShortFetchWait().Consumer.Values.ShouldBe(["70"]);
     }
 
+    [Fact]
+    public void A_backlog_is_fetched_with_a_short_wait_unless_a_wait_is_set()
+    {
+        var options = new KafkaClientOptions { BootstrapServers = "127.0.0.1:1" };
+        var wait = new Dictionary<string, string> { ["fetch.wait.max.ms"] = "2000" };
+        ((KafkaClientOptions[])[options, options with { Consumer = wait }, options with { Common = wait }])
+            .Select(each => each.ForPacedReader("backlog", "group")["fetch.wait.max.ms"]).ShouldBe(["10", "2000", "2000"]);
+    }
+
     [Theory]
     [InlineData("collector:4317", false, "https")]
     [InlineData("collector:4317", true, "http")]
