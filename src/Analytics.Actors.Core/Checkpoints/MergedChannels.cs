@@ -9,12 +9,15 @@ namespace Analytics.Actors.Core.Checkpoints;
 /// </summary>
 internal sealed class MergedChannels(PipelineConfiguration pipeline, TopicGroups? groups)
 {
-    /// <summary>The current and the retired channels, for the shard's checkpoints.</summary>
-    public List<MergedChannelState> All { get; } =
+    private readonly List<MergedChannelState> current =
         [.. from grouped in groups?.All ?? []
             where grouped.Devices is not null
             let sources = grouped.Devices!.Sources.Intersect(pipeline.Topics.Values.Select(topic => topic.SourceName))
             select new MergedChannelState { Group = grouped.Devices!.Name, Sources = { sources } }];
+
+    public List<MergedChannelState> Retired { get; } = [];
+
+    public IEnumerable<MergedChannelState> All => Retired.Count == 0 ? current : current.Concat(Retired);
 
     public void Restore(ShardState state)
     {
@@ -23,7 +26,7 @@ internal sealed class MergedChannels(PipelineConfiguration pipeline, TopicGroups
                        where clock.Group.EndsWith(TopicGroup.DevicesSuffix, StringComparison.Ordinal) && state.MergedChannels.Count == 0
                        select new MergedChannelState { Group = clock.Group, Sources = { clock.Group[..^TopicGroup.DevicesSuffix.Length] } };
         foreach (var stored in state.MergedChannels.Concat(ofClocks))
-            if (ReceiverOf(stored) is not null && !All.Exists(known => known.Group == stored.Group)) All.Add(stored);
+            if (ReceiverOf(stored) is not null && !All.Any(known => known.Group == stored.Group)) Retired.Add(stored);
     }
 
     /// <summary>Returns the group whose merge takes the entries of a channel, or null if none of its topics is merged any more.</summary>

@@ -78,6 +78,9 @@ internal sealed class Outbox
         where pair.Value.Entries.Count > 0 && pair.Key.Topic.StartsWith(MessageChannel.Events, StringComparison.Ordinal)
         select pair.Value.Entries.Last().Entry;
 
+    /// <summary>True if a channel has entries that its receiver has not acknowledged.</summary>
+    public bool HasEntriesFor(TopicPartition channel) => channels.GetValueOrDefault(channel)?.Entries.Count > 0;
+
     public bool IsAcknowledged(OutboxEntry entry) => channels[entry.Destination].AcknowledgedUpTo >= entry.Sequence;
 
     /// <summary>True if entries wait for a checkpoint, because they are new or because they follow a rejected entry.</summary>

@@ -49,7 +49,7 @@ internal sealed class ShardReader
             if (group.Devices is { } devices) reporters.Add(new ProgressReporter(shard, devices, merge.Devices!, requests));
         }
 
-        foreach (var channel in shard.Channels.All) AddChannel(channel, nowMs);
+        foreach (var channel in shard.Outputs.Channels.All) AddChannel(channel, nowMs);
         active.AddRange(groups);
     }
 
@@ -194,8 +194,8 @@ internal sealed class ShardReader
 
     private void AddChannel(MergedChannelState channel, long nowMs)
     {
-        var merge = groups[shard.Channels.ReceiverOf(channel)!.Index - 1];
-        var (name, isRetired) = (MessageChannel.OfGroup(channel.Group), merge.Group!.Devices?.Name != channel.Group);
+        var merge = groups[shard.Outputs.Channels.ReceiverOf(channel)!.Index - 1];
+        var (name, isRetired) = (MessageChannel.OfGroup(channel.Group), shard.Outputs.Channels.Retired.Contains(channel));
         ChannelInput[] bySender = [.. Enumerable.Range(0, shard.Settings.ShardCount)
             .Select(from => new ChannelInput(merge, shard, shard.Messages.ChannelFrom(from, name), isRetired, requests))];
         channels.Add((channel, bySender));
@@ -206,7 +206,7 @@ internal sealed class ShardReader
     {
         if (!Array.TrueForAll(merged.BySender, static input => input.IsDrained)) return false;
         foreach (var input in merged.BySender) input.Close();
-        return shard.Channels.All.Remove(merged.Channel);
+        return shard.Outputs.Channels.Retired.Remove(merged.Channel);
     }
 
     private GroupMerge? GroupOf(TopicPartition partition) =>

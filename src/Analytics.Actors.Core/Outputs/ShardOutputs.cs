@@ -39,6 +39,8 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     /// <summary>The clocks that time the shard's module inputs and forwarded events.</summary>
     public GroupClocks Clocks { get; } = new(settings.ReportsLogEnds ? settings.Pipeline.Groups : null, settings.OfflineRealTimeMs);
 
+    public MergedChannels Channels => field ??= new MergedChannels(settings.Pipeline, Clocks.Groups);
+
     /// <summary>True if outputs wait to be sent, which makes the next checkpoint urgent.</summary>
     public bool IsWaiting => outcomes.Count > 0 || manifests.Count > 0 || forwarded.Count > 0 || Outbox.IsWaiting;
 
@@ -77,11 +79,11 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
         Waiting(forwarded, MessageChannel.Events, events.Topic, events.Partition, to).Add(events);
     }
 
-    /// <summary>Queues the event of a device in the channel that the receiver merges by <see cref="RecordEvents.Order"/>.</summary>
-    public void Forward(int to, RecordEvents events, TopicGroup devices)
+    /// <summary>Queues the event of a device in the channel of a group, which the receiver merges by <see cref="RecordEvents.Order"/>.</summary>
+    public void Forward(int to, RecordEvents events, string group)
     {
         ForwardedBytes += events.CalculateSize();
-        var source = MessageChannel.SourceOf(devices);
+        var source = MessageChannel.SourceOfGroup(group);
         var waiting = Waiting(forwarded, MessageChannel.Events, source.Topic, source.Partition, to);
         var key = events.Order?.Key ?? default;
         var at = waiting.Count;
@@ -90,12 +92,9 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
         waiting.Insert(at, events);
     }
 
-    /// <summary>Queues the event of a device in a channel that an earlier pipeline has merged.</summary>
-    public void Forward(int to, RecordEvents events, TopicPartition source)
-    {
-        ForwardedBytes += events.CalculateSize();
-        Waiting(forwarded, MessageChannel.Events, source.Topic, source.Partition, to).Add(events);
-    }
+    /// <summary>True if the shard has sent events to itself in a channel, and has not yet committed their effects.</summary>
+    public bool AwaitsOwnEvents(string channel) =>
+        new TopicPartition(channel, shard.Value) is var destination && (forwarded.ContainsKey(destination) || Outbox.HasEntriesFor(destination));
 
     /// <summary>Adds an output record to the outbox and returns its origin. If the record is too large, writes a dead letter and returns null.</summary>
     /// <param name="traces">The trace contexts of the records that caused the output.</param>

@@ -107,10 +107,9 @@ internal sealed class Shard
 
         Scores = stationContext.Scores;
         FirstEntries = stationContext.Derived.FirstEntries;
-        Channels = new MergedChannels(pipeline, Outputs.Clocks.Groups);
         recovery = new ShardRecovery(
             pipeline, Outputs, Calls, globals, stations, cursors, Batches, DedupOffsets, receiver, deduplicator, Scores, observers,
-            Channels, settings.IsExactlyOnce);
+            settings.IsExactlyOnce);
         recovery.Load(recovered, nowMs);
         Handlers.Restore(recovered.Entities, nowMs);
         // The previous owner's clock may have been ahead of this one.
@@ -126,7 +125,6 @@ internal sealed class Shard
     public ShardScores Scores { get; }
     public ShardProgress Progress { get; }
     public FirstEntries FirstEntries { get; }
-    public MergedChannels Channels { get; }
     internal StationCommandQueue Commands { get; }
 
     /// <summary>The module calls of the shard's stations and batch handlers.</summary>

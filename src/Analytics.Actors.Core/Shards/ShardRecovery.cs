@@ -18,7 +18,7 @@ internal sealed class ShardRecovery(
     PipelineConfiguration pipeline, ShardOutputs outputs, CallRegister calls, GlobalWindows globals, ShardStations stations,
     PartitionCursors cursors,
     BatchRegister batches, DedupOffsets offsets, MessageReceiver receiver, Deduplicator deduplicator, ShardScores scores,
-    ISourceObserver[] observers, MergedChannels channels, bool isExactlyOnce)
+    ISourceObserver[] observers, bool isExactlyOnce)
 {
     private readonly StateWriter writer = new();
 
@@ -35,7 +35,7 @@ internal sealed class ShardRecovery(
         stations.Scan.RestoreLookupDigest(state.LookupDigest);
         scores.Restore(state.Scores);
         RestoreClocks(state, nowMs);
-        channels.Restore(state);
+        outputs.Channels.Restore(state);
         if (isExactlyOnce) outputs.Claim.Restore(state.Writer);
         foreach (var destination in state.Destinations)
         {
@@ -64,7 +64,7 @@ internal sealed class ShardRecovery(
     /// </summary>
     public byte[] Save()
     {
-        Write(ShardState.MergedChannelsFieldNumber, channels.All);
+        Write(ShardState.MergedChannelsFieldNumber, outputs.Channels.All);
         writer.Number(ShardState.LookupDigestFieldNumber, stations.Scan.SavedLookupDigest);
         SaveClocks();
         writer.Text(ShardState.WriterFieldNumber, outputs.Claim.Writer);

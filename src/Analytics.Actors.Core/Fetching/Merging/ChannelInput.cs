@@ -26,12 +26,17 @@ internal sealed class ChannelInput(GroupMerge merge, Shard shard, InboundChannel
 
     public override string Name => $"shard {channel.From}";
 
-    public override bool HasMore => report.HasBacklog || report.Sequence >= channel.Next;
+    public override bool HasMore => report.HasBacklog || report.Sequence >= channel.Next || IsRelaying;
 
     public override bool HasBacklog => report.HasBacklog;
 
     /// <summary>True if the channel is retired, and the shard has committed all of its entries.</summary>
-    public bool IsDrained => isRetired && entries.Count == 0 && (isEarlierRelease || (report.IsFinal && channel.Committed >= report.Sequence));
+    public bool IsDrained => isRetired && entries.Count == 0 && (isEarlierRelease || HasEnded);
+
+    private bool HasEnded => report.IsFinal && channel.Committed >= report.Sequence && !IsRelaying;
+
+    // The devices of a shard keep using its retired channel to itself until that channel is empty.
+    private bool IsRelaying => isRetired && channel.From == shard.Id.Value && shard.Outputs.AwaitsOwnEvents(channel.Name);
 
     private bool IsCaughtUp => !report.HasBacklog && CompleteMs >= neededMs;
 

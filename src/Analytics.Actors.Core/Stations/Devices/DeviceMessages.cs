@@ -21,7 +21,7 @@ internal sealed class DeviceMessages(ShardSettings settings, ShardOutputs output
     // An offline run applies all items of a record that need no lookup before it delivers the forwarded ones.
     private const int FirstForwardedIndex = 1 << 30;
 
-    private readonly List<(RecordEvents Record, TopicGroup? Devices)> pending = [];
+    private readonly List<(RecordEvents Record, string? Group)> pending = [];
 
     // The newest event of each station. Only that event can take more items, which keeps the order of a station's items.
     private readonly Dictionary<(string Station, bool IsRelayed), (RecordEvents Record, ItemOrigin Origin, int Bytes)> newest = [];
@@ -53,7 +53,7 @@ internal sealed class DeviceMessages(ShardSettings settings, ShardOutputs output
         Append(record, topic, item, origin);
         var to = Murmur2.Partition(station, settings.ShardCount);
         if (channel.Length == 0) outputs.Forward(to, record);
-        else outputs.Forward(to, record, MessageChannel.SourceOfGroup(channel));
+        else outputs.Forward(to, record, channel);
     }
 
     /// <summary>
@@ -73,18 +73,18 @@ internal sealed class DeviceMessages(ShardSettings settings, ShardOutputs output
 
     /// <summary>True if <see cref="TryRelay"/> would send the item.</summary>
     public bool Relays(TopicConfiguration topic, in StationEvent cause) =>
-        merged.Count > 0 && settings.ReportsLogEnds && cause.Replay is null && merged.ContainsKey(topic.SourceName);
+        settings.ReportsLogEnds && cause.Replay is null && RelayGroupOf(topic.SourceName) is not null;
 
     /// <summary>Queues the collected events for the next checkpoint. Returns true if they carry the batches of their cause.</summary>
     public bool Send()
     {
         if (pending.Count == 0) return false;
-        foreach (var (record, devices) in pending)
+        foreach (var (record, group) in pending)
         {
             var station = record.Events[0].Station;
             var to = Murmur2.Partition(station, settings.ShardCount);
-            if (devices is null) outputs.Forward(to, record);
-            else outputs.Forward(to, record, devices);
+            if (group is null) outputs.Forward(to, record);
+            else outputs.Forward(to, record, group);
             newest.Remove((station, false));
             newest.Remove((station, true));
         }
@@ -107,12 +107,21 @@ internal sealed class DeviceMessages(ShardSettings settings, ShardOutputs output
             open = (NewRecord(to.Station, origin, cause), ofRecord, 0);
             if (devices is not null && settings.ReportsLogEnds)
                 open.Record.Order = EventOrder.Of(outputs.Clocks.Of(devices).KeyAt(nowMs) with { Index = index });
-            pending.Add((open.Record, devices));
+            pending.Add((open.Record, to.IsRelayed ? RelayGroupOf(topic.SourceName) : devices?.Name));
         }
 
         Append(open.Record, topic, item, origin);
         newest[to] = open with { Bytes = open.Bytes + item.Length + topic.Name.Length };
         return open.Record;
+    }
+
+    // After its last lookup was removed, an item must not overtake the earlier items of its device.
+    private string? RelayGroupOf(string source)
+    {
+        if (merged.Count > 0 && merged.TryGetValue(source, out var devices)) return devices.Name;
+        foreach (var retired in outputs.Channels.Retired)
+            if (retired.Sources.Contains(source) && outputs.AwaitsOwnEvents(MessageChannel.OfGroup(retired.Group))) return retired.Group;
+        return null;
     }
 
     private RecordEvents NewRecord(string station, in ItemOrigin origin, in StationEvent cause) => new()

@@ -91,7 +91,28 @@ public sealed class LookupBacklogTests
 
         node.RightJoins().ShouldBe(37);
         node.Events.OfType<InputStalled>().ShouldBeEmpty();
-        node.Core.Running.ShouldAllBe(shard => shard.Channels.All.Count == (keepsOtherLookup ? 1 : 0));
+        node.Core.Running.ShouldAllBe(shard => shard.Outputs.Channels.Retired.Count == 0);
+    }
+
+    [Fact]
+    public void A_late_item_does_not_overtake_the_forwarded_items_of_its_station()
+    {
+        const string Copied = """
+            { "topics": { "COPY": { "source": "READINGS" }, "READINGS": { "fields": ["hour"] }, "PRICES": { "fields": ["price"] } },
+              "modules": { "copy": { "topics": ["COPY"] }, "m": { "topics": ["PRICES", "READINGS"], "trigger": { "event": ["READINGS"] } } } }
+            """;
+        var options = new CoreNodeOptions { RunLengthMax = 10, Adjust = settings => settings with { CallsMax = 5 } };
+        var node = Stopped(Joined(""" "sites": { "entries": { "S1": "X" } } """, "sites"), options).Hold("m");
+        node.WriteHours();
+        node.Restart();
+        node.AdvanceWithEnds(3_000);
+        node.Crash();
+        node.Reading(9, Past);
+        node.Module("m", _ => CoreNode.Nothing).Restart(PipelineFiles.Valid(Copied));
+        node.AdvanceWithEnds(10_000);
+
+        node.Joins().Select(call => (int)call.Input["hour"]!).Distinct().ShouldBe([0, 1, 2, 3, 4, 5, 9]);
+        node.Shard.Outputs.Channels.Retired.ShouldBeEmpty();
     }
 
     private static string Joined(string lookups, params string[] used) => $$"""
