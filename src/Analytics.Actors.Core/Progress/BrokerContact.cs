@@ -1,4 +1,3 @@
-using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Core.Progress;

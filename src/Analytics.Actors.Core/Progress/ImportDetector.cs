@@ -1,5 +1,4 @@
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 

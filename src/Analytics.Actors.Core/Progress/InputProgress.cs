@@ -1,5 +1,3 @@
-using Analytics.Actors.Core.Progress;
-
 namespace Analytics.Actors.Core.Progress;
 
 /// <summary>The end of a partition or of a channel at one time, by this node's clock.</summary>

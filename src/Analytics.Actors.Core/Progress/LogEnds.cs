@@ -1,5 +1,3 @@
-using Analytics.Actors.Core.Progress;
-
 namespace Analytics.Actors.Core.Progress;
 
 /// <summary>The log end offsets of the source partitions at one time.</summary>

@@ -1,5 +1,4 @@
 using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Progress;
 
 namespace Analytics.Actors.Core.Progress;
 

@@ -1,6 +1,5 @@
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Outputs;
-using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Sources;

@@ -1,5 +1,4 @@
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Windows;
 

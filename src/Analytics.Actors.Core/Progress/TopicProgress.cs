@@ -1,5 +1,3 @@
-using Analytics.Actors.Core.Progress;
-
 namespace Analytics.Actors.Core.Progress;
 
 /// <summary>Compares the end offsets of one topic with the positions that a shard has applied, and tracks the outages of the topic.</summary>
