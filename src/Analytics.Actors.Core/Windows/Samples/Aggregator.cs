@@ -135,8 +135,10 @@ internal sealed class Aggregator(Aggregation definition)
         // The next station judges a suspect reading, and has the levels of a period that begins with the departure.
         suspect = double.NaN;
         Interrupt(sample.TimeMs, periods);
+        if (Kind is not (SeriesKind.Gauge or SeriesKind.State)) return;
+        previousMs = sample.TimeMs;
         var period = periods.IndexOf(sample.TimeMs);
-        if (Kind is SeriesKind.Gauge or SeriesKind.State && periods.StartOf(period) == sample.TimeMs && !double.IsNaN(cells[period]))
+        if (periods.StartOf(period) == sample.TimeMs && !double.IsNaN(cells[period]))
             cells.At(period, periods.First) = double.NaN;
     }
 
@@ -224,6 +226,8 @@ internal sealed class Aggregator(Aggregation definition)
 
     private void AddLevel(long timeMs, double value, in Periods periods)
     {
+        // A key that returns before its next sample begins one millisecond after its end, because an end sorts last.
+        if (double.IsNaN(previous) && timeMs == previousMs + 1) Cover(previousMs, timeMs, value, periods);
         HoldUntil(timeMs, periods);
         previousMs = timeMs;
         previous = value;

@@ -75,7 +75,7 @@ public class SeriesHandoverTests
             Gauge(moving, minute, "busy", 0);
         }
 
-        Sum(moving, "silent", series).ShouldBe(Enumerable.Repeat(hourly, 6), 1e-6);
+        Sum(moving, "silent", series).ShouldBe(Enumerable.Repeat(hourly, 6));
     }
 
     [Theory]
