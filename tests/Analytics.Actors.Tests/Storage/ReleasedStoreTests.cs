@@ -8,7 +8,6 @@ using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Shards;
