@@ -14,6 +14,7 @@ internal sealed record KafkaClientOptions
     private const int BatchOverheadBytes = 64 * 1024;
 
     private const string FetchWait = "fetch.wait.max.ms", TransactionTimeoutMs = "transaction.timeout.ms";
+    private const string DefaultFetchWait = "500";
     private const int PacedFetchWaitMs = 10;
 
     /// <summary>The upper limit for the configured maximum record size.</summary>
@@ -182,8 +183,8 @@ internal sealed record KafkaClientOptions
         var config = ForReader(role, group);
         config["queued.min.messages"] = "1";
         // A broker serves one fetch at a time, so a partition whose turn has come waits for a fetch of partitions that have no new records.
-        // An explicit wait stays, because tiered storage before Kafka 3.8 cancels a remote read that takes longer.
-        if (!HasFetchWait) config[FetchWait] = Invariant(PacedFetchWaitMs);
+        // Another wait stays, because tiered storage before Kafka 3.8 cancels a remote read that takes longer. The shipped files repeat the default.
+        if (!HasFetchWait || config[FetchWait] == DefaultFetchWait) config[FetchWait] = Invariant(PacedFetchWaitMs);
         return config;
     }
 

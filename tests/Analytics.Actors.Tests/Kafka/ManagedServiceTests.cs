@@ -49,8 +49,9 @@ public class ManagedServiceTests
     {
         var options = new KafkaClientOptions { BootstrapServers = "127.0.0.1:1" };
         var wait = new Dictionary<string, string> { ["fetch.wait.max.ms"] = "2000" };
-        ((KafkaClientOptions[])[options, options with { Consumer = wait }, options with { Common = wait }])
-            .Select(each => each.ForPacedReader("backlog", "group")["fetch.wait.max.ms"]).ShouldBe(["10", "2000", "2000"]);
+        var shipped = new Dictionary<string, string> { ["fetch.wait.max.ms"] = "500" };
+        ((KafkaClientOptions[])[options, options with { Consumer = wait }, options with { Common = wait }, options with { Consumer = shipped }])
+            .Select(each => each.ForPacedReader("backlog", "group")["fetch.wait.max.ms"]).ShouldBe(["10", "2000", "2000", "10"]);
     }
 
     [Theory]
