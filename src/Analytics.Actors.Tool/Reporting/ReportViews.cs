@@ -24,7 +24,7 @@ internal sealed record ReportViews(string Topic, IReadOnlyList<JsonObject> Decla
     public const string DefaultTopic = "ocpp-frames";
 
     private static readonly string[] SharedKeys =
-        ["transform", OcppFormats.Key, OcppFormats.PatternKey, "unwrap", "timeZone", "schemaRegistry", "allowZeroId", "maxAhead"];
+        ["transform", OcppFormats.Key, OcppFormats.PatternKey, "unwrap", "timeZone", "schemaRegistry", "allowZeroId", "maxAhead", "order"];
 
     private static readonly (string View, string[] Keys)[] Views =
         [("power", ["maxPower", "lateness"]), ("sessions", []), ("errors", []), ("availability", ["offlineAfter"]), ("attempts", [])];
