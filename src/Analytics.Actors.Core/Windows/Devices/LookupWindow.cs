@@ -216,7 +216,7 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
         if (topic is { View: null, Grid: not null }) item = WithDevice(topic, item, output.Device);
         if (topic.Grid is { IsSampled: true })
         {
-            new SeriesRoutes(state.Routes, topic, origin, output).Forward(station, topic.TimeZone ?? Context.Clock, item);
+            new SeriesRoutes(state.Routes, topic, origin, output).Forward(station, topic.TimeZone ?? Context.Clock, item, Context.GroupClock.RealTimeMs);
             if (state.Assignments is [.., var last] && last.Station != station) SuspendLeft(origin, output);
             IsDirty = true;
         }

@@ -32,7 +32,8 @@ internal readonly struct SeriesRoutes(IList<SeriesRouteState> routes, TopicConfi
 
     /// <summary>Forwards an item of a sampled grid.</summary>
     /// <param name="station">The station that the lookup names for the item's record.</param>
-    public void Forward(string station, LocalClock clock, ReadOnlySpan<byte> item)
+    /// <param name="realTimeMs">See <see cref="GroupClock.RealTimeMs"/>.</param>
+    public void Forward(string station, LocalClock clock, ReadOnlySpan<byte> item, long realTimeMs)
     {
         var found = JsonSlice.Buffer(stackalloc JsonSlice[32], layout.Locator.SlotCount);
         layout.Locator.TryLocate(item, found);
@@ -40,7 +41,7 @@ internal readonly struct SeriesRoutes(IList<SeriesRouteState> routes, TopicConfi
             && EventTime.TryRead(found[layout.TimeSlot].Of(item), clock, out var ownMs)
             ? ownMs : origin.TimestampMs;
         // A time far in the future would tie all later samples to the present station.
-        if (timeMs - origin.TimestampMs > 3_600_000) timeMs = origin.TimestampMs;
+        if (timeMs - Math.Max(origin.TimestampMs, realTimeMs) > 3_600_000) timeMs = origin.TimestampMs;
 
         var route = RouteOf(routes, topic.Name, KeyOf(item, found));
         if (route.Steps.Count == 0) route.Steps.Add(new RouteStepState { Station = station, UntilMs = timeMs });

@@ -126,6 +126,15 @@ public class SeriesHandoverTests
     }
 
     [Fact]
+    public void Readings_that_are_newer_than_their_record_count_once_after_a_move()
+    {
+        for (var hour = 0; hour < 4; hour++) rig.Reading(60 * hour, "D", 10 * hour, sentMinute: 0);
+        rig.Assign(200, "D", "B", "D");
+        rig.Reading(240, "D", 40);
+        (rig.Hours("A", "D").Sum(), rig.Hours("B", "D").Sum()).ShouldBe((30, 10));
+    }
+
+    [Fact]
     public void A_state_continues_if_a_deleted_entry_is_restored()
     {
         rig.Status(0, "D", "Charging");
