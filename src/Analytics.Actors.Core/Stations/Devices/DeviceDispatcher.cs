@@ -48,11 +48,13 @@ internal sealed class DeviceDispatcher(ShardSettings settings, ShardOutputs outp
         Note(window, name);
     }
 
-    /// <summary>Assigns the device from now on, which covers its earlier records too. Returns false if the device has had an entry before.</summary>
+    /// <summary>Applies an entry before its turn, which covers the earlier records too. Returns false if the device has had an entry before.</summary>
     public bool TryApplyEarly(FirstEntry entry)
     {
         if (Windows.WasAssigned(entry.Lookup)) return false;
-        Receive(entry.Lookup, entry.Item, entry.Origin with { TimestampMs = ClockMs(Windows.Of(entry.Lookup)) });
+        // A later time would let this copy override the entries that follow the original.
+        var fromMs = Math.Min(entry.Origin.TimestampMs, ClockMs(Windows.Of(entry.Lookup)));
+        Receive(entry.Lookup, entry.Item, entry.Origin with { TimestampMs = fromMs });
         return true;
     }
 

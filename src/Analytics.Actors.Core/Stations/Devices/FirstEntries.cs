@@ -2,6 +2,7 @@ using System.Text;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Sources;
 using Analytics.Actors.Core.Windows.Devices;
@@ -55,7 +56,7 @@ internal sealed class FirstEntries(ShardSettings settings, ShardId shard)
             {
                 if (settings.Pipeline.DeviceWindows.GetValueOrDefault(topics[index]) is not { Lookup: not null } lookup) continue;
                 if (LookupItems.Read(items[index]).Station.Length == 0) continue;
-                var origin = new ItemOrigin(source, record.Offset, routedEvent.Index, record.TimestampMs, record.IsWarm);
+                var origin = new ItemOrigin(source, record.Offset, routedEvent.Index, RecordTimestamp.Read(record.TimestampMs), record.IsWarm);
                 Add(Encoding.UTF8.GetString(routedEvent.Station.Span), new FirstEntry(lookup, items[index].ToArray(), origin));
             }
         }

@@ -53,6 +53,21 @@ public sealed class LookupBacklogTests
         node.DeadLetterReasons.ShouldBe(["unknown-device"]);
     }
 
+    [Fact]
+    public void An_early_entry_does_not_override_the_entries_that_follow_it()
+    {
+        var node = Stopped(Sites, new CoreNodeOptions { RunLengthMax = 10 });
+        node.Restart();
+        node.Produce("POWER", Sample(1));
+        node.Crash();
+        node.Write("SITES", Entry(0, "X"), timestampMs: Past);
+        node.Write("SITES", Entry(0, "Y"), timestampMs: Past + Hour);
+        node.Write("POWER", Sample(0), timestampMs: -1);
+        node.Restart();
+        node.Produce("POWER", Sample(3));
+        node.Calls[^1].Station.ShouldBe("Y");
+    }
+
     [Theory]
     [InlineData("", false)]
     [InlineData("""{"advance":1000}""", true)]
