@@ -3,11 +3,12 @@ using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Shards.Intake;
 using Analytics.Actors.Core.Sources;
+using Analytics.Actors.Core.Stations.Devices;
 using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Core.Fetching.Merging;
 
-/// <summary>The consecutive runs of one partition that a shard has not completely taken.</summary>
+/// <summary>One source partition as an input of a merge.</summary>
 /// <remarks>
 /// Invariant: the last record of a run is a head even if it belongs to another shard. All shards therefore pass through a partition at the pace of the
 /// merge, and can share its fetch.
@@ -17,15 +18,14 @@ internal sealed class PartitionInput(
     GroupMerge merge, Shard shard, TopicPartition partition, FetchLimits limits, ReaderRequests requests, Action<PartitionInput, long> changed)
     : MergeInput(merge, shard.Progress.Received(partition))
 {
-    private readonly Queue<(RoutedRun Run, long FetchedMs, long LoggedMs)> runs = new();
+    private readonly RunQueue runs = new();
     private readonly RunCursor cursor = shard.Arrivals.NewCursor(partition);
     private readonly int rank = shard.Outputs.Clocks.Groups?.RankOf(partition.Topic) ?? 0;
-    private ArrivalTimes times = NewTimes(shard, partition);
-    private long fetchedUntil, requestedMs;
+    private readonly LookupReadAhead? readAhead =
+        merge.IsOrdered && shard.Settings.Pipeline.LookupSources.Contains(partition.Topic) ? new(shard.FirstEntries, partition) : null;
 
-    // A lookup is read twice: first to its end for the first entries of its devices, and then in time order. Only the first run is kept meanwhile.
-    private bool isReadingAhead = merge.IsOrdered && shard.Settings.Pipeline.LookupSources.Contains(partition.Topic);
-    private long? readAheadUntil;
+    private ArrivalTimes times = NewTimes(shard, partition);
+    private long requestedMs;
     private int headIndex, nextIndex;
     private bool isBegun, isPausePending;
     private (int Version, bool MayRead) backpressure = (-1, false);
@@ -68,14 +68,14 @@ internal sealed class PartitionInput(
     public (bool IsReady, bool CanWait) Readiness => (IsReady, IsReady && (HasHead || CanWaitWithoutRecords));
 
     /// <summary>The offset that the next delivery must contain, or null if the shard cannot read on.</summary>
-    public long? NextOffset => Opening is null || shard.FetchOffset(Opening) is not { } offset ? null : readAheadUntil ?? UnfetchedFrom(offset);
+    public long? NextOffset => Opening is null || shard.FetchOffset(Opening) is not { } offset ? null : readAhead?.Next ?? UnfetchedFrom(offset);
 
     /// <summary>The timestamp of the partition's first record, 0 if the shard has passed that record, or null if there is no record.</summary>
     public long? BeginMs => Position > Opening?.Begin ? 0 : HasHead ? RecordTimestamp.Read(cursor.Run.Records[0].TimestampMs) : null;
 
-    private bool HasUnfetchedRecords => Progress.HasRecordsFrom(fetchedUntil);
+    private bool HasUnfetchedRecords => Progress.HasRecordsFrom(runs.Until);
 
-    private bool WillGetMore => HasUnfetchedRecords && !IsCutOff(fetchedUntil);
+    private bool WillGetMore => HasUnfetchedRecords && !IsCutOff(runs.Until);
 
     private bool CanWaitWithoutRecords => HasMore && !IsStalled && Merge.Patience.CanWait;
 
@@ -84,26 +84,17 @@ internal sealed class PartitionInput(
     /// <summary>Releases the waiting runs, and continues with another opening or with none.</summary>
     public void Reset(SourceOpening? opening)
     {
-        if (Opening is not null && opening?.Incarnation != Opening.Incarnation) times = NewTimes(shard, partition);
+        var isNewIncarnation = Opening is not null && opening?.Incarnation != Opening.Incarnation;
+        if (isNewIncarnation) times = NewTimes(shard, partition);
+        readAhead?.Rewind(isNewIncarnation);
         ReleaseRuns();
-        readAheadUntil = null;
         Opening = opening;
     }
 
     public void Add(RoutedRun run, long nowMs)
     {
         if (Progress.Last is not null) Delivered();
-        if (isReadingAhead)
-        {
-            var isFirst = readAheadUntil is null;
-            shard.FirstEntries.Read(run, readAheadUntil ?? Position);
-            readAheadUntil = run.To;
-            if (!isFirst) return;
-        }
-
-        run.Retain();
-        runs.Enqueue((run, nowMs, Progress.LoggedMs(run.To, nowMs)));
-        fetchedUntil = run.To;
+        if (readAhead?.Read(run, Position) != false) runs.Add(run, nowMs, Progress.LoggedMs(run.To, nowMs));
     }
 
     /// <summary>Ends the wait for the partition if its new end offset is the first one, or shows that nothing is missing.</summary>
@@ -115,18 +106,17 @@ internal sealed class PartitionInput(
     public override void FindHead(long nowMs)
     {
         HasHead = false;
-        while (!isBegun && runs.TryPeek(out var next))
+        while (!isBegun && runs.Count > 0)
         {
             nextIndex = 0;
-            isBegun = shard.Arrivals.Begin(cursor, next.Run, nowMs);
+            isBegun = shard.Arrivals.Begin(cursor, runs.First.Run, nowMs);
             if (!isBegun) ReleaseRuns();
             else if (cursor.Index < 0) Finish(nowMs);
         }
 
         Progress.Reach(Position);
-        if (isReadingAhead) TryEndReadAhead();
-        if (isReadingAhead || !isBegun) return;
-        var (run, fetchedMs, loggedMs) = runs.Peek();
+        if ((readAhead is { IsActive: true } && !TryEndReadAhead(readAhead)) || !isBegun) return;
+        var (run, fetchedMs, loggedMs) = runs.First;
         headIndex = HeadIndex(run.Records, fetchedMs, nowMs);
         ref readonly var record = ref run.Records[headIndex];
         if ((Merge.IsOrdered ? TimeOf(record, fetchedMs) : new ArrivalTime(fetchedMs)) is not { } time) return;
@@ -177,7 +167,7 @@ internal sealed class PartitionInput(
 
     public override void ClockSetBack(long nowMs)
     {
-        for (var count = runs.Count; count > 0; count--) runs.Enqueue((runs.Dequeue().Run, nowMs, nowMs));
+        runs.ClockSetBack(nowMs);
         requestedMs = 0;
     }
 
@@ -201,33 +191,22 @@ internal sealed class PartitionInput(
         if (Progress.Last is null && !IsStalled) return null;
         // Records from before the clock are late, so they prove nothing about this record.
         if (Merge.Intake.Clock is { IsLagging: true } clock) times.LateBeforeMs = clock.StoredMs;
-        var time = times.FindAlone(record, fetchedMs) ?? times.Find(record, fetchedMs, RecordsAfterHead(), WillGetMore);
+        var time = times.FindAlone(record, fetchedMs) ?? times.Find(record, fetchedMs, runs.RecordsAfter(headIndex), WillGetMore);
         if (time is null) changed(this, 0);
         return time;
     }
 
-    private IEnumerable<LogRecord> RecordsAfterHead()
+    private bool TryEndReadAhead(LookupReadAhead pass)
     {
-        var (index, from) = (headIndex + 1, 0L);
-        foreach (var (run, _, _) in runs)
-        {
-            // Runs can overlap, because a fetch may go back for another shard.
-            for (; index < run.Records.Length; index++)
-                if (run.Records[index].Offset >= from) yield return run.Records[index];
-            (index, from) = (0, run.To);
-        }
-    }
-
-    private void TryEndReadAhead()
-    {
-        var next = readAheadUntil ?? Position;
-        if (!IsCutOff(next) && (Progress.Last is null || Progress.HasRecordsFrom(next))) return;
+        var next = pass.Next ?? Position;
+        if (!IsCutOff(next) && (Progress.Last is null || Progress.HasRecordsFrom(next))) return false;
         if (next != UnfetchedFrom(Position)) Reported = null;
-        (isReadingAhead, readAheadUntil) = (false, null);
+        pass.End();
         changed(this, 0);
+        return true;
     }
 
-    private long UnfetchedFrom(long position) => runs.Count > 0 ? fetchedUntil : position;
+    private long UnfetchedFrom(long position) => runs.Count > 0 ? runs.Until : position;
 
     private bool IsCutOff(long offset) => IsStalled || offset >= Opening?.Barrier;
 
@@ -235,14 +214,12 @@ internal sealed class PartitionInput(
     {
         shard.Arrivals.Finish(cursor, nowMs);
         isBegun = isPausePending = false;
-        var run = runs.Dequeue().Run;
-        changed(this, run.Weight);
-        run.Release();
+        changed(this, runs.RemoveFirst());
     }
 
     private void ReleaseRuns()
     {
-        while (runs.TryDequeue(out var waiting)) waiting.Run.Release();
+        runs.Clear();
         isBegun = false;
         changed(this, 0);
     }

@@ -43,6 +43,15 @@ internal sealed class FirstEntries(ShardSettings settings, ShardId shard)
     /// <summary>Removes the entries of a device. Returns null if there are none.</summary>
     public List<FirstEntry>? Take(string device) => byDevice.Count > 0 && byDevice.Remove(device, out var entries) ? entries : null;
 
+    public void Remove(TopicPartition partition)
+    {
+        foreach (var (device, entries) in byDevice)
+        {
+            entries.RemoveAll(entry => (entry.Origin.Source.Topic, entry.Origin.Source.Partition) == (partition.Topic, partition.Partition));
+            if (entries.Count == 0) byDevice.Remove(device);
+        }
+    }
+
     private RecordRouting Routing => field ??= new RecordRouting(settings);
 
     private void Read(RoutedEvents events, in RoutedEvents.Record record)

@@ -1,5 +1,9 @@
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Core.Sources;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tests.Core.Pipeline;
 using static Analytics.Actors.Tests.Core.Fetching.JoinNode;
@@ -66,6 +70,24 @@ public sealed class LookupBacklogTests
         node.Restart();
         node.Produce("POWER", Sample(3));
         node.Calls[^1].Station.ShouldBe("Y");
+    }
+
+    [Fact]
+    public void The_first_entries_follow_a_new_position_of_the_lookup()
+    {
+        var node = Stopped(Sites, new CoreNodeOptions { Adjust = settings => settings with { CallsMax = 3, OutboxBytesMax = 2_000 } }).Hold("m");
+        for (var number = 0; number < 60; number++) node.Write("POWER", Sample(3 * number), timestampMs: Past + number);
+        node.Write("POWER", Sample(1), timestampMs: Past + Minute);
+        foreach (var (charger, station) in ((int, string)[])[(0, "X"), (1, "wrong"), (1, "right")])
+            node.Write("SITES", Entry(charger, station), timestampMs: Past + (5 * Hour));
+        node.Restart();
+        node.AdvanceWithEnds(2_000);
+
+        var sites = new TopicPartition("SITES", 0);
+        node.Send(new SourceOpened(new SourceOpening(sites, 1, Begin: 2, 0, null, new SourceRules(sites, 1, [new RulesFrom(0, 0)]))));
+        node.Module("m", _ => CoreNode.Nothing).Complete("m", "X", CoreNode.Nothing);
+        node.AdvanceWithEnds(20_000);
+        node.Calls.Select(call => call.Station).Distinct().ShouldBe(["X", "right"]);
     }
 
     [Theory]
