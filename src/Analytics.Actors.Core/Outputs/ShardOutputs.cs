@@ -92,9 +92,9 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
         waiting.Insert(at, events);
     }
 
-    /// <summary>True if the shard has sent events to itself in a channel, and has not yet committed their effects.</summary>
-    public bool AwaitsOwnEvents(string channel) =>
-        new TopicPartition(channel, shard.Value) is var destination && (forwarded.ContainsKey(destination) || Outbox.HasEntriesFor(destination));
+    /// <summary>True if a channel has events whose effects the receiving shard has not yet committed.</summary>
+    public bool HasEventsFor(int to, string channel) =>
+        new TopicPartition(channel, to) is var destination && (forwarded.ContainsKey(destination) || Outbox.HasEntriesFor(destination));
 
     /// <summary>Adds an output record to the outbox and returns its origin. If the record is too large, writes a dead letter and returns null.</summary>
     /// <param name="traces">The trace contexts of the records that caused the output.</param>

@@ -30,13 +30,15 @@ internal sealed class ChannelInput(GroupMerge merge, Shard shard, InboundChannel
 
     public override bool HasBacklog => report.HasBacklog;
 
-    /// <summary>True if the channel is retired, and the shard has committed all of its entries.</summary>
-    public bool IsDrained => isRetired && entries.Count == 0 && (isEarlierRelease || HasEnded);
+    /// <summary>True if the channel is retired, and neither of the two shards has entries for the other one.</summary>
+    public bool IsDrained => isRetired && entries.Count == 0 && (isEarlierRelease || HasEnded) && !IsSending;
 
-    private bool HasEnded => report.IsFinal && channel.Committed >= report.Sequence && !IsRelaying;
+    private bool HasEnded => report.IsFinal && channel.Committed >= report.Sequence;
+
+    private bool IsSending => shard.Outputs.HasEventsFor(channel.From, channel.Name);
 
     // The devices of a shard keep using its retired channel to itself until that channel is empty.
-    private bool IsRelaying => isRetired && channel.From == shard.Id.Value && shard.Outputs.AwaitsOwnEvents(channel.Name);
+    private bool IsRelaying => isRetired && channel.From == shard.Id.Value && IsSending;
 
     private bool IsCaughtUp => !report.HasBacklog && CompleteMs >= neededMs;
 

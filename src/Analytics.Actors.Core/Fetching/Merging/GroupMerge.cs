@@ -35,6 +35,9 @@ internal sealed class GroupMerge
     private readonly GroupClock clock;
     private readonly BrokerContact brokers;
     private readonly TopicPartition? forwards;
+
+    // The events that an earlier release or pipeline has left in other channels. New events of the same devices must not overtake them.
+    private readonly List<OutboxEntry> earlier = [];
     private readonly List<PartitionInput> unpaused = [];
     private readonly OrderChecks checks;
     private MergeInput? overdue;
@@ -62,7 +65,7 @@ internal sealed class GroupMerge
         var groups = shard.Settings.Pipeline.Groups;
         if (group is null || groups.All.All(other => other.Devices?.Index != group.Index)) return;
         forwards = MessageChannel.SourceOf(group);
-        Earlier = [.. shard.Outputs.Outbox.LastPendingEvents().Where(entry => !groups.All.Select(MessageChannel.Of).Contains(entry.Destination.Topic))];
+        earlier = [.. shard.Outputs.Outbox.LastPendingEvents().Where(entry => !groups.All.Select(MessageChannel.Of).Contains(entry.Destination.Topic))];
     }
 
     public TopicGroup? Group { get; }
@@ -72,9 +75,6 @@ internal sealed class GroupMerge
     public GroupIntake Intake { get; }
 
     public TopicLoad Load { get; }
-
-    /// <summary>The last event in each channel of an earlier release or pipeline. New events of the same devices must not overtake them.</summary>
-    public List<OutboxEntry> Earlier { get; } = [];
 
     public FetchPatience Patience { get; } = new();
 
@@ -105,7 +105,7 @@ internal sealed class GroupMerge
     private bool MustCatchUp => clock.IsLagging && !shard.Progress.IsAligning;
 
     private bool AwaitsReceivers => forwards is { } source
-        && (Earlier.Count > 0 || shard.Outputs.Outbox.PendingBytesOf(source) > shard.Settings.OutboxBytesMax / ForwardedShare);
+        && (earlier.Count > 0 || shard.Outputs.Outbox.PendingBytesOf(source) > shard.Settings.OutboxBytesMax / ForwardedShare);
 
     /// <summary>True if the merge is working on records that are not live.</summary>
     public bool HasOldRecords(long nowMs) => Wait != WaitReason.None && (clock.IsLagging || nowMs - Position?.TimeMs > RecordAge.LiveMs);
@@ -158,7 +158,7 @@ internal sealed class GroupMerge
         }
 
         Intake.Observe(nowMs);
-        if (Earlier.Count > 0) Earlier.RemoveAll(shard.Outputs.Outbox.IsAcknowledged);
+        if (earlier.Count > 0) earlier.RemoveAll(shard.Outputs.Outbox.IsAcknowledged);
         shard.Calls.Cause = Load;
         if (IsOrdered && nowMs - checkedMs >= CheckMs) Check(nowMs);
         if (Intake.IsHeld) shard.Arrivals.Resume(Intake, nowMs);

@@ -15,11 +15,15 @@ internal sealed class ProgressReporter(Shard shard, TopicGroup devices, GroupMer
 
     private readonly BrokerContact brokers = shard.Progress.Brokers;
 
+    // The newest event that this shard has left in the retired channels of the same merge.
+    private readonly OrderKey? retiredUntil = shard.Outputs.Channels.Retired
+        .Where(retired => shard.Outputs.Channels.ReceiverOf(retired)!.Devices == devices).Select(retired => MessageChannel.OfGroup(retired.Group))
+        .SelectMany(name => Enumerable.Range(0, shard.Settings.ShardCount).SelectMany(to => shard.Messages.PendingFor(to, name))).Max(KeyOf);
+
     // The progress before the next checkpoint, in the checkpoint that is being committed, and in the store.
     private (long Checkpoint, Snapshot Snapshot) current, taken;
     private Snapshot committed;
     private long announcedMs;
-    private OrderKey? earlierUntil;
 
     public string Channel { get; } = MessageChannel.Of(devices);
 
@@ -66,17 +70,16 @@ internal sealed class ProgressReporter(Shard shard, TopicGroup devices, GroupMer
         Send(to, report);
     }
 
-    // A sender that waits for its receivers must not hold them. It reports a position that lets them take its oldest event, and all events that
-    // it has left in other channels. Timestamps can go back within a partition, so its own position may be too early for that.
+    // A sender that waits for its receivers must not hold them. It reports a position that lets them take its oldest event, and all its
+    // retired events. Timestamps can go back within a partition, so its own position may be too early for that.
     private OrderKey? PositionToReport()
     {
         if (merge.Wait != WaitReason.Receivers) return committed.Position;
         var oldest = Enumerable.Range(0, shard.Settings.ShardCount).SelectMany(to => shard.Messages.PendingFor(to, Channel).Take(1)).Min(KeyOf);
-        earlierUntil ??= merge.Earlier.SelectMany(last => shard.Messages.PendingFor(last.Destination.Partition, last.Destination.Topic)).Max(KeyOf);
-        return ((OrderKey?[])[committed.Position, oldest, merge.Earlier.Count > 0 ? earlierUntil : null]).Max();
-
-        static OrderKey? KeyOf(OutboxEntry entry) => EventsEnvelope.Parser.ParseFrom(entry.Value).Records[0].Order?.Key;
+        return ((OrderKey?[])[committed.Position, oldest, retiredUntil]).Max();
     }
+
+    private static OrderKey? KeyOf(OutboxEntry entry) => EventsEnvelope.Parser.ParseFrom(entry.Value).Records[0].Order?.Key;
 
     private void Send(int to, ProgressReport report)
     {

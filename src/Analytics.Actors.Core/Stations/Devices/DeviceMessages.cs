@@ -120,7 +120,7 @@ internal sealed class DeviceMessages(ShardSettings settings, ShardOutputs output
     {
         if (merged.Count > 0 && merged.TryGetValue(source, out var devices)) return devices.Name;
         foreach (var retired in outputs.Channels.Retired)
-            if (retired.Sources.Contains(source) && outputs.AwaitsOwnEvents(MessageChannel.OfGroup(retired.Group))) return retired.Group;
+            if (retired.Sources.Contains(source) && outputs.HasEventsFor(outputs.Shard.Value, MessageChannel.OfGroup(retired.Group))) return retired.Group;
         return null;
     }
 
