@@ -173,14 +173,14 @@ internal sealed class PartitionInput(
 
     private static ArrivalTimes NewTimes(Shard shard, TopicPartition partition) => new(shard.Settings.Pipeline.HasEstimatedOrder(partition.Topic));
 
-    // The record of another shard is a head only in a backlog, and only if it must move the clock.
+    // The record of another shard is a head only among old records, and only if the next own record must follow it.
     private int HeadIndex(ReadOnlySpan<LogRecord> records, long fetchedMs, long nowMs)
     {
-        var clock = Merge.Intake.Clock;
-        if (!clock.IsLagging) return cursor.Index;
+        var (clock, ownMs) = (Merge.Intake.Clock, RecordTimestamp.Read(records[cursor.Index].TimestampMs));
+        if (!Merge.IsOrdered || (!clock.IsLagging && RecordAge.IsLive(ownMs, fetchedMs))) return cursor.Index;
         while (nextIndex < cursor.Index && records[nextIndex].Offset < Position) nextIndex++;
         // Without the last records of a backlog, the time since this shard's last record would look like a gap.
-        var endsBacklog = RecordAge.IsHistory(clock.LimitMs, nowMs) && !RecordAge.IsHistory(RecordTimestamp.Read(records[cursor.Index].TimestampMs), nowMs);
+        var endsBacklog = RecordAge.IsHistory(clock.LimitMs, nowMs) && !RecordAge.IsHistory(ownMs, nowMs);
         if (endsBacklog || nextIndex >= cursor.Index) return Math.Min(nextIndex, cursor.Index);
         return nextIndex + times.FindAwaited(records[nextIndex..(cursor.Index + 1)], fetchedMs);
     }
