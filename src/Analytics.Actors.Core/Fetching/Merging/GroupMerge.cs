@@ -198,7 +198,7 @@ internal sealed class GroupMerge
         if (shard.IsTurnOver || shard.Fullness >= fullnessMax) return WaitReason.Capacity;
         if (Intake.IsHeld) return WaitReason.Stations;
 
-        if ((input.Time.IsUntimed ? TimeForUntimed(nowMs) : input.Key.TimeMs) is not { } timeMs) return WaitReason.Input;
+        if ((input.Time.IsUntimed ? TimeForUntimed(input, nowMs) : input.Key.TimeMs) is not { } timeMs) return WaitReason.Input;
         var overtakes = overdue is not null && inputs.Overtakes(input);
         if (input is PartitionInput) isWarm = input.IsHeadWarm;
         var step = new MergeStep(input.Key with { TimeMs = timeMs }, !overtakes && ProvesIdleness(nowMs), overtakes);
@@ -211,12 +211,14 @@ internal sealed class GroupMerge
     }
 
     // An untimed record must not move a lagging clock past the backlog. Returns null until it is known whether there is a backlog with times.
-    private long? TimeForUntimed(long nowMs)
+    private long? TimeForUntimed(MergeInput input, long nowMs)
     {
         if (!clock.IsLagging) return nowMs;
         var (reachedMs, earliestMs) = (Math.Max(clock.LimitMs, checks.NewestMs), inputs.EarliestMs);
         if (reachedMs > 0 && earliestMs is not null) return reachedMs;
-        return Awaits(OrderKey.Last, inputs.StartMs, nowMs) ? null : earliestMs ?? nowMs;
+        if (Awaits(OrderKey.Last, inputs.StartMs, nowMs)) return null;
+        var mayPrecedeHistory = reachedMs == 0 && input is PartitionInput { WillGetMore: true };
+        return earliestMs ?? (mayPrecedeHistory ? 0 : nowMs);
     }
 
     // Brings a lagging clock to the node's time, once it is certain that the backlog has ended.

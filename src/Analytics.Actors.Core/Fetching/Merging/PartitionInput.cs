@@ -73,9 +73,9 @@ internal sealed class PartitionInput(
     /// <summary>The timestamp of the partition's first record, 0 if the shard has passed that record, or null if there is no record.</summary>
     public long? BeginMs => Position > Opening?.Begin ? 0 : HasHead ? RecordTimestamp.Read(cursor.Run.Records[0].TimestampMs) : null;
 
-    private bool HasUnfetchedRecords => Progress.HasRecordsFrom(runs.Until);
+    public bool WillGetMore => HasUnfetchedRecords && !IsCutOff(runs.Until);
 
-    private bool WillGetMore => HasUnfetchedRecords && !IsCutOff(runs.Until);
+    private bool HasUnfetchedRecords => Progress.HasRecordsFrom(runs.Until);
 
     private bool CanWaitWithoutRecords => HasMore && !IsStalled && Merge.Patience.CanWait;
 

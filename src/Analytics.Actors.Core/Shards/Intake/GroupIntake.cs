@@ -45,7 +45,8 @@ internal sealed class GroupIntake(GroupClock clock, ShardStations stations, Stat
     /// <param name="isGlobal">True if the record affects all stations.</param>
     public bool TryEnter(in MergeStep step, ReadOnlySpan<Station?> affected, bool isGlobal, long nowMs)
     {
-        if (clock.Index == 0) return true;
+        // A record without a time cannot start a clock.
+        if (clock.Index == 0 || (clock.LimitMs == 0 && step.Key.TimeMs == 0)) return true;
         var isLive = RecordAge.IsLive(step.Key.TimeMs, nowMs) || ImportDetector.IsImported(clock, step.Key.TimeMs, nowMs);
         if (clock.IsLagging)
         {

@@ -152,6 +152,16 @@ public sealed class ImperfectTimestampTests
     }
 
     [Fact]
+    public void Many_untimed_records_do_not_end_the_backlog_that_follows_them()
+    {
+        var node = Stopped(runLength: 5);
+        for (var count = 0; count < 30; count++) node.Reading(0, None);
+        node.Reading(1, Past);
+        node.Restart();
+        node.Joins()[^1].Call.Input.TimeMs.ShouldBe(Past);
+    }
+
+    [Fact]
     public void Topics_without_any_timestamp_use_the_time_of_the_node()
     {
         var node = Stopped();

@@ -67,6 +67,17 @@ public sealed class KafkaRecordSourceTests
     }
 
     [Fact]
+    public async Task Many_records_without_a_time_get_the_time_of_the_history_that_follows_them()
+    {
+        await using var cluster = new RecomputeCluster(Meters);
+        for (var number = 0; number <= 20; number++) await cluster.SendAsync("T", 0, $"{number}", number < 20 ? 1_000 : StartMs);
+
+        var lines = await ReadAsync(new KafkaRecordSource(cluster.Target, NowMs, TextWriter.Null));
+
+        lines.Select(line => line.VirtualTimeMs).ShouldBe(Enumerable.Repeat(StartMs, 21));
+    }
+
+    [Fact]
     public async Task Small_buffers_deliver_every_record_once_and_stop_at_the_end_offsets()
     {
         await using var cluster = new RecomputeCluster(Meters);
