@@ -62,20 +62,24 @@ internal sealed class KafkaRecordSource(KafkaTarget target, long nowMs, TextWrit
         }
 
         List<OffsetRange> ranges = [];
+        HashSet<string> shortened = [];
         foreach (var range in logs)
         {
             var from = sinceMs - leads[range.Partition.Topic].ReadMs is { } startMs and > 0
                 ? await log.OffsetAtAsync(range, startMs, cancellation).ConfigureAwait(false)
                 : range.From;
+            if (from > range.From) shortened.Add(range.Partition.Topic);
             if (from < range.End) ranges.Add(range with { From = from });
         }
 
         var next = new long[ranges.Count];
         var total = ranges.Sum(range => range.End - range.From);
         var lookups = ranges.FindAll(range => pipeline.LookupSources.Contains(range.Partition.Topic));
-        return new PastRecords(pipeline, target.Code, Lines(pipeline, ranges, untilMs, next, cancellation))
+        var entries = lookups.Count == 0 ? [] : Lines(pipeline, lookups, null, new long[lookups.Count], cancellation);
+        var lines = Lines(pipeline, ranges, untilMs, next, cancellation, order => order.CheckTables(shortened, sinceMs));
+        return new PastRecords(pipeline, target.Code, lines)
         {
-            LookupRecords = lookups.Count == 0 ? [] : RecordedLine.LookupRecords(pipeline, Lines(pipeline, lookups, null, new long[lookups.Count], cancellation)),
+            LookupRecords = RecordedLine.LookupRecords(pipeline, entries),
             FromMs = sinceMs,
             Progress = () => total == 0 ? null : (double)next.Sum() / total,
             ReopenAsync = found => OpenAsync(pipeline, sinceMs, untilMs, found, cancellation),
@@ -133,39 +137,33 @@ internal sealed class KafkaRecordSource(KafkaTarget target, long nowMs, TextWrit
         }
     }
 
-    private void WarnOfLateTables(PipelineConfiguration pipeline, List<OffsetRange> ranges, RangeReader reader)
-    {
-        var begins = ranges.Select((range, index) => (range.Partition.Topic, Timestamp: reader.Peek(index)?.Record.TimestampMs))
-            .Where(head => head.Timestamp is not null).ToLookup(head => head.Topic, head => (long?)RecordTimestamp.Read(head.Timestamp!.Value));
-        foreach (var topic in begins)
-        {
-            if (topic.Min() is not (> 0 and var firstMs)) continue;
-            foreach (var table in RelatedTables.BeginningAfter(pipeline, topic.Key, firstMs, name => begins[name].Min(), CountOf))
-                Warn($"The records of {table} begin at {RecordTimestamp.Format(begins[table].Min()!.Value)}. Inputs before that time lack their data.");
-        }
-
-        long CountOf(string topic) => ranges.Where(range => range.Partition.Topic == topic).Sum(range => range.End);
-    }
-
     private void Warn(string text)
     {
         if (warned.Add(text)) error.WriteLine($"Warning: {text}");
     }
 
     private IEnumerable<RecordedLine> Lines(
-        PipelineConfiguration pipeline, List<OffsetRange> ranges, long? untilMs, long[] read, CancellationToken cancellation)
+        PipelineConfiguration pipeline, List<OffsetRange> ranges, long? untilMs, long[] read, CancellationToken cancellation,
+        Action<KafkaOrderWarnings>? start = null)
     {
         // The merge breaks ties by the order of the ranges.
         ranges = [.. ranges.OrderBy(range => (pipeline.Groups.RankOf(range.Partition.Topic), range.Partition.Partition))];
         using var reader = KafkaLog.Reader(target, ranges, cancellation);
         using var schemas = SchemaDecoder.For(target.Kafka, null, Warn, TimeProvider.System);
         var settings = new ShardSettings { Pipeline = pipeline, Group = target.Group, ShardCount = 1, StoreId = "" };
-        WarnOfLateTables(pipeline, ranges, reader);
+        var order = new KafkaOrderWarnings(pipeline, ranges, reader, Warn);
+        start?.Invoke(order);
         var times = ranges.ConvertAll(range => new ArrivalTimes(pipeline.HasEstimatedOrder(range.Partition.Topic)));
         long? lastMs = null;
         foreach (var (fetched, range, clockMs) in KafkaMerge.Read(reader, times, nowMs))
         {
-            if (clockMs >= untilMs) break;
+            if (clockMs >= untilMs)
+            {
+                order.CheckRest(untilMs.Value);
+                break;
+            }
+
+            order.Check(fetched.Record, clockMs);
             read[range] = fetched.Record.Offset + 1 - ranges[range].From;
             if (IsSkipped(pipeline, fetched)) continue;
             var record = schemas is null ? fetched.Record : Decode(schemas, fetched.Record, settings);

@@ -32,12 +32,15 @@ internal sealed class ArrivalTimes(bool isEstimated)
     /// <summary>Records from before this time are known to be late, so they contradict no timestamp.</summary>
     public long LateBeforeMs { get => Math.Max(field, PreviousMs); set; }
 
+    /// <summary>False for an absent timestamp, and for that of a clock that was never set.</summary>
+    public static bool IsSet(long timeMs) => timeMs >= Year2000Ms;
+
     /// <summary>Returns null if the time depends on the following records.</summary>
     /// <param name="loggedMs">A time at which the record was in the log.</param>
     public ArrivalTime? FindAlone(in LogRecord record, long loggedMs)
     {
         var timeMs = RecordTimestamp.Read(record.TimestampMs);
-        if (timeMs < Year2000Ms) return PreviousMs > 0 ? new ArrivalTime(PreviousMs, IsUntimed: true) : null;
+        if (!IsSet(timeMs)) return PreviousMs > 0 ? new ArrivalTime(PreviousMs, IsUntimed: true) : null;
         var isSuspect = isEstimated && timeMs - LateBeforeMs > RecordAge.LiveMs;
         return IsTrusted(timeMs, loggedMs) && !isSuspect ? new ArrivalTime(timeMs) : null;
     }
@@ -50,7 +53,7 @@ internal sealed class ArrivalTimes(bool isEstimated)
         var timeMs = RecordTimestamp.Read(record.TimestampMs);
         if (isEstimated && IsTrusted(timeMs, loggedMs)) return Estimate(timeMs, following, hasMore);
         if (record.Offset >= nextTrusted.UntilOffset && !FindNextTrusted(loggedMs, following, hasMore)) return null;
-        if (timeMs < Year2000Ms) return new ArrivalTime(nextTrusted.TimeMs ?? 0, IsUntimed: true);
+        if (!IsSet(timeMs)) return new ArrivalTime(nextTrusted.TimeMs ?? 0, IsUntimed: true);
         if (nextTrusted.TimeMs is { } nextMs) return new ArrivalTime(nextMs);
         if (hasMore && timeMs - loggedMs > SkewMaxMs) return new ArrivalTime(PreviousMs, IsUntimed: true);
         // A slightly later timestamp keeps its order, because this node's clock may be the wrong one.
@@ -77,7 +80,7 @@ internal sealed class ArrivalTimes(bool isEstimated)
         return awaited;
     }
 
-    private static bool IsTrusted(long timeMs, long loggedMs) => timeMs >= Year2000Ms && timeMs - loggedMs <= RecordAge.LiveMs;
+    private static bool IsTrusted(long timeMs, long loggedMs) => IsSet(timeMs) && timeMs - loggedMs <= RecordAge.LiveMs;
 
     private bool FindNextTrusted(long loggedMs, IEnumerable<LogRecord> following, bool hasMore)
     {

@@ -37,16 +37,21 @@ public sealed class KafkaRecordSourceTests
     }
 
     [Theory]
-    [InlineData("timestamp", "0 5 5 5 5")]
-    [InlineData("estimated", "0 1 1 2 3")]
-    public async Task Older_records_contradict_a_timestamp_only_with_an_estimated_order(string order, string hours)
+    [InlineData("timestamp", "0 5 5 5 5", 1)]
+    [InlineData("estimated", "0 1 1 2 3", 0)]
+    public async Task Older_records_contradict_a_timestamp_only_with_an_estimated_order(string order, string hours, int warnings)
     {
         await using var cluster = new RecomputeCluster(Meters.Replace("\"T\": {}", $$"""  "T": { "order": "{{order}}" }""", StringComparison.Ordinal));
         foreach (var hour in (int[])[0, 5, 1, 2, 3]) await cluster.SendAsync("T", 0, $"{hour}", StartMs + hour * HourMs);
 
-        var lines = await ReadAsync(new KafkaRecordSource(cluster.Target, NowMs, TextWriter.Null));
+        var (whole, cutOff) = (new KafkaRecordSource(cluster.Target, NowMs, TextWriter.Null), new KafkaRecordSource(cluster.Target, NowMs, TextWriter.Null));
+
+        var lines = await ReadAsync(whole);
+        var before = await cutOff.OpenAsync(cutOff.Select(["m"]), StartMs, StartMs + 4 * HourMs, NoState, default);
 
         string.Join(' ', lines.Select(line => (line.VirtualTimeMs - StartMs) / HourMs)).ShouldBe(hours);
+        before.Lines.Count(line => line.IsRecord).ShouldBe(warnings == 0 ? 5 : 1);
+        (whole.Warnings.Count, cutOff.Warnings.Count).ShouldBe((warnings, warnings));
     }
 
     [Theory]
