@@ -61,7 +61,7 @@ internal sealed class GroupMerge
         clock = Intake.Clock;
         brokers = shard.Progress.Brokers;
         inputs = new MergeInputs(group is null ? 0 : nowMs - RecordAge.LiveMs);
-        checks = new OrderChecks(shard, clock, inputs);
+        checks = new OrderChecks(shard.Settings.Pipeline, shard.Outputs, shard.Progress, clock, inputs.BeginOf);
         var groups = shard.Settings.Pipeline.Groups;
         if (group is null || groups.All.All(other => other.Devices?.Index != group.Index)) return;
         forwards = MessageChannel.SourceOf(group);
@@ -203,7 +203,7 @@ internal sealed class GroupMerge
         if (input is PartitionInput) isWarm = input.IsHeadWarm;
         var step = new MergeStep(input.Key with { TimeMs = timeMs }, !overtakes && ProvesIdleness(nowMs), overtakes);
         if (!input.TryApplyHead(step, nowMs)) return WaitReason.Stations;
-        if (IsOrdered) checks.Check(input, nowMs);
+        if (IsOrdered) checks.Check(input.HeadSource, input.Key.TimeMs, nowMs);
         progressMs = nowMs;
         endMs = null;
         inputs.Update(input, nowMs);

@@ -93,6 +93,9 @@ internal sealed class MergeInputs(long startMs)
         return null;
     }
 
+    /// <summary>See <see cref="PartitionInput.BeginMs"/>. Call it after a wait for all inputs, so that each partition with records has a head.</summary>
+    public long? BeginOf(string topic) => All.OfType<PartitionInput>().Where(input => input.Partition.Topic == topic).Min(input => input.BeginMs);
+
     public void Remove(MergeInput input)
     {
         Unlist(input);

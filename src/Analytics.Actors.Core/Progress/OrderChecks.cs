@@ -1,13 +1,13 @@
 using System.Runtime.InteropServices;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Times;
 
-namespace Analytics.Actors.Core.Fetching.Merging;
+namespace Analytics.Actors.Core.Progress;
 
 /// <summary>Detects records whose timestamps keep one merge from reproducing the order of their arrival.</summary>
-internal sealed class OrderChecks(Shard shard, GroupClock clock, MergeInputs inputs)
+/// <param name="beginOf">Returns the timestamp of the first record of a topic, 0 if the shard has passed it, or null if the topic is empty.</param>
+internal sealed class OrderChecks(PipelineConfiguration pipeline, ShardOutputs outputs, ShardProgress progress, GroupClock clock, Func<string, long?> beginOf)
 {
     private readonly Dictionary<TopicPartition, int> outOfOrder = [];
     private readonly HashSet<string> begun = new(StringComparer.Ordinal);
@@ -16,12 +16,12 @@ internal sealed class OrderChecks(Shard shard, GroupClock clock, MergeInputs inp
     public long NewestMs { get; private set; }
 
     /// <summary>Checks a head that the merge has passed to the shard.</summary>
-    public void Check(MergeInput input, long nowMs)
+    /// <param name="own">The partition of the head if it is a record for this shard.</param>
+    public void Check(TopicPartition? own, long timeMs, long nowMs)
     {
         // The record of another shard matters only if it has moved the clock.
-        var timeMs = input.Key.TimeMs;
-        if (timeMs == 0 || (input.HeadSource is null && !clock.IsLagging)) return;
-        if (input.HeadSource is { } source)
+        if (timeMs == 0 || (own is null && !clock.IsLagging)) return;
+        if (own is { } source)
         {
             if (!RecordAge.IsLive(timeMs, NewestMs)) CollectionsMarshal.GetValueRefOrAddDefault(outOfOrder, source, out _)++;
             if (RecordAge.IsHistory(timeMs, nowMs) && begun.Add(source.Topic)) CheckTables(source.Topic, timeMs);
@@ -33,18 +33,15 @@ internal sealed class OrderChecks(Shard shard, GroupClock clock, MergeInputs inp
     /// <summary>Raises the events for the records of one turn.</summary>
     public void Report()
     {
-        foreach (var (partition, count) in outOfOrder) shard.Outputs.Raise(new RecordsOutOfOrder(shard.Id, partition, count));
+        foreach (var (partition, count) in outOfOrder) outputs.Raise(new RecordsOutOfOrder(outputs.Shard, partition, count));
         outOfOrder.Clear();
     }
 
     public void ClockSetBack(long nowMs) => NewestMs = Math.Min(NewestMs, nowMs);
 
-    // The merge has awaited every partition with unread records, so each of them has a head.
     private void CheckTables(string source, long firstMs)
     {
-        foreach (var table in RelatedTables.BeginningAfter(shard.Settings.Pipeline, source, firstMs, BeginOf, shard.Progress.SumOfEnds))
-            shard.Outputs.Raise(new TableAfterHistory(shard.Id, table, source));
-
-        long? BeginOf(string topic) => inputs.All.OfType<PartitionInput>().Where(input => input.Partition.Topic == topic).Min(input => input.BeginMs);
+        foreach (var table in RelatedTables.BeginningAfter(pipeline, source, firstMs, beginOf, progress.SumOfEnds))
+            outputs.Raise(new TableAfterHistory(outputs.Shard, table, source));
     }
 }
