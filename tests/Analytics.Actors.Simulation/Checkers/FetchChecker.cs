@@ -1,5 +1,5 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Fetching.Merging;
+using Analytics.Actors.Core.Progress;
 
 namespace Analytics.Actors.Simulation;
 

@@ -1,6 +1,6 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Fetching.Merging;
 using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Shards;
 
 namespace Analytics.Actors.Simulation;

@@ -1,5 +1,5 @@
 using System.Text.Json.Serialization;
-using Analytics.Actors.Core.Fetching.Merging;
+using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Node.Hosting.Consuming;
 using Analytics.Actors.Node.Http.Monitoring;

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Fetching.Merging;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Shards;
 
 namespace Analytics.Actors.Node.Http.Monitoring;

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Fetching.Merging;
+using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Node.Hosting.Loop;
 

@@ -1,10 +1,10 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Configuration;
-using Analytics.Actors.Core.Fetching.Merging;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Timestamps;

@@ -1,8 +1,8 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Fetching.Merging;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Sources;
 using Analytics.Actors.Tests.Core.Pipeline;

@@ -1,4 +1,6 @@
-namespace Analytics.Actors.Core.Fetching.Merging;
+using Analytics.Actors.Core.Progress;
+
+namespace Analytics.Actors.Core.Progress;
 
 /// <summary>Why a merge applies no record.</summary>
 internal enum WaitReason
