@@ -14,10 +14,6 @@ internal sealed class LogEndWatch(PositionLookup lookup, Action<LogEndsSeen> pos
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
-    // Every record with an old timestamp can cause a request, and managed services limit their rate. The pause therefore grows while requests keep
-    // coming. Those records are already seconds old.
-    private const int PauseMinMs = 20, PauseMaxMs = 250;
-
     private readonly CancellationTokenSource stopping = new();
     private readonly SemaphoreSlim requests = new(0);
     private volatile Watched? watched;
@@ -45,7 +41,7 @@ internal sealed class LogEndWatch(PositionLookup lookup, Action<LogEndsSeen> pos
     private async Task RunAsync()
     {
         var reportedAt = time.GetTimestamp();
-        var (pauseMs, requestedAt) = (PauseMinMs, reportedAt);
+        var pause = new RequestPause(time);
         for (var isDue = true; !stopping.IsCancellationRequested;)
         {
             while (await requests.WaitAsync(0).ConfigureAwait(false)) continue;
@@ -59,13 +55,7 @@ internal sealed class LogEndWatch(PositionLookup lookup, Action<LogEndsSeen> pos
                 warn($"Cannot fetch the end offsets of the source partitions; retrying. Cause: {failure.Message}");
             }
 
-            if (!isDue)
-            {
-                var wasIdle = time.GetElapsedTime(requestedAt) >= Interval / 2;
-                (pauseMs, requestedAt) = (wasIdle ? PauseMinMs : Math.Min(2 * pauseMs, PauseMaxMs), time.GetTimestamp());
-                await Task.Delay(pauseMs, stopping.Token).ConfigureAwait(false);
-            }
-
+            if (!isDue) await Task.Delay(pause.Next(), stopping.Token).ConfigureAwait(false);
             isDue = time.GetElapsedTime(reportedAt) >= Interval
                 || !await requests.WaitAsync(TimerAlignment.Until(Interval), stopping.Token).ConfigureAwait(false);
         }
