@@ -57,6 +57,7 @@ internal sealed class Aggregator(Aggregation definition)
 
     private long HeldUntilMs => previousMs - previousAgeMs + definition.Sampling.MaxGapMs;
     private SeriesKind Kind => definition.Sampling.Kind;
+    private bool IsLevel => Kind is SeriesKind.Gauge or SeriesKind.State;
     private SeriesAggregate Aggregate => definition.Sampling.Aggregate;
 
     /// <inheritdoc cref="TrackAggregates.CloneFrom"/>
@@ -111,6 +112,8 @@ internal sealed class Aggregator(Aggregation definition)
     {
         if (Kind == SeriesKind.Counter) ConfirmSuspect(periods);
         else HoldUntil(timeMs, periods);
+        // Without a previous value, this time marks the end of a key that may return.
+        if (IsLevel && !double.IsNaN(previous)) previousMs = 0;
         previous = double.NaN;
         beforeReset = double.NaN;
     }
@@ -135,7 +138,7 @@ internal sealed class Aggregator(Aggregation definition)
         // The next station judges a suspect reading, and has the levels of a period that begins with the departure.
         suspect = double.NaN;
         Interrupt(sample.TimeMs, periods);
-        if (Kind is not (SeriesKind.Gauge or SeriesKind.State)) return;
+        if (!IsLevel) return;
         previousMs = sample.TimeMs;
         var period = periods.IndexOf(sample.TimeMs);
         if (periods.StartOf(period) == sample.TimeMs && !double.IsNaN(cells[period]))
@@ -145,7 +148,7 @@ internal sealed class Aggregator(Aggregation definition)
     /// <summary>Extends the last value of a gauge or state to this time.</summary>
     public void HoldUntil(long timeMs, in Periods periods)
     {
-        if (double.IsNaN(previous) || Kind is not (SeriesKind.Gauge or SeriesKind.State)) return;
+        if (double.IsNaN(previous) || !IsLevel) return;
         var untilMs = Kind == SeriesKind.Gauge ? Math.Min(timeMs, HeldUntilMs) : timeMs;
         Cover(previousMs, untilMs, previous, periods);
     }

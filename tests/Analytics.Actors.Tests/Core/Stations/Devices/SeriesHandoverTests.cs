@@ -135,6 +135,16 @@ public class SeriesHandoverTests
     }
 
     [Fact]
+    public void A_state_that_is_suspended_right_after_its_sample_counts_once()
+    {
+        rig.Status(30, "D", "Charging");
+        rig.Delete(30, "D");
+        rig.Assign(40, "D", "A", "D");
+        rig.Status(120, "D", "Available");
+        rig.Hours("A", "D", "status").ShouldBe([0.5, 1, 0, 0, 0, 0]);
+    }
+
+    [Fact]
     public void A_state_continues_if_a_deleted_entry_is_restored()
     {
         rig.Status(0, "D", "Charging");
