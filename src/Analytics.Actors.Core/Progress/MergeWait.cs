@@ -1,5 +1,3 @@
-using Analytics.Actors.Core.Progress;
-
 namespace Analytics.Actors.Core.Progress;
 
 /// <summary>Why a merge applies no record.</summary>

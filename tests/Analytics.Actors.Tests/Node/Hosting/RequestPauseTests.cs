@@ -1,5 +1,4 @@
 using Analytics.Actors.Node.Hosting.Consuming;
-using Microsoft.Extensions.Time.Testing;
 
 namespace Analytics.Actors.Tests.Node.Hosting;
 
