@@ -27,6 +27,7 @@ internal sealed class PartitionOffsets(Func<IReadOnlyList<TopicPartition>, TimeS
         var pending = new Stack<TopicPartition[]>(hasFailed[true].Where(_ => retriesFailed).Select(partition => (TopicPartition[])[partition]));
         if (hasFailed.Contains(false)) pending.Push([.. hasFailed[false]]);
         Dictionary<TopicPartition, long> offsets = [];
+        KafkaException? unreachable = null;
         var begun = Stopwatch.StartNew();
         while (limit - begun.Elapsed is var left && left > TimeSpan.Zero && pending.TryPop(out var part))
         {
@@ -35,22 +36,20 @@ internal sealed class PartitionOffsets(Func<IReadOnlyList<TopicPartition>, TimeS
                 foreach (var (partition, offset) in query(part, left)) offsets[partition] = offset;
                 foreach (var partition in part) errors.TryRemove(partition, out _);
             }
-            catch (KafkaException failed) when (!IsOfBroker(failed.Error.Code))
+            catch (KafkaException failed) when (!failed.Error.IsLocalError)
             {
                 if (part is [var only]) Add(only, failed.Error);
                 else foreach (var half in part.Chunk((part.Length + 1) / 2)) pending.Push(half);
             }
-            catch (KafkaException) when (offsets.Count > 0)
+            catch (KafkaException failed)
             {
-                break;
+                // The client raises a local error if no leader has responded, so that error says nothing about a partition.
+                unreachable = failed;
             }
         }
 
-        return offsets;
+        return offsets.Count == 0 && unreachable is not null ? throw unreachable : offsets;
     }
-
-    private static bool IsOfBroker(ErrorCode code) =>
-        code is ErrorCode.Local_TimedOut or ErrorCode.Local_TimedOutQueue or ErrorCode.Local_Transport or ErrorCode.Local_AllBrokersDown;
 
     private void Add(TopicPartition partition, Error error)
     {

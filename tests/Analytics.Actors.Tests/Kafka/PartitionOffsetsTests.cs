@@ -36,16 +36,19 @@ public sealed class PartitionOffsetsTests
         (Read().Count, requests).ShouldBe((64, 1));
     }
 
-    [Fact]
-    public void A_timeout_is_not_split_and_keeps_the_known_offsets()
+    [Theory]
+    [InlineData(ErrorCode.Local_TimedOut)]
+    [InlineData(ErrorCode.Local_Transport)]
+    [InlineData(ErrorCode.Local_UnknownPartition)]
+    public void An_unreachable_broker_does_not_split_the_request_and_keeps_the_known_offsets(ErrorCode code)
     {
-        failing[All[5]] = ErrorCode.Local_TimedOut;
+        failing[All[5]] = code;
         Should.Throw<KafkaException>(() => Read());
-        requests.ShouldBe(1);
+        (requests, warnings.Count).ShouldBe((1, 0));
 
         failing[All[5]] = ErrorCode.OffsetNotAvailable;
         Read();
-        failing[All[5]] = ErrorCode.Local_TimedOut;
+        failing[All[5]] = code;
         Read().Count.ShouldBe(63);
     }
 
