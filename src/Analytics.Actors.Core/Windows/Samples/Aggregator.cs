@@ -22,10 +22,11 @@ internal sealed class Aggregator(Aggregation definition)
     private const double RoundingKwh = 0.001_001;
 
     private PeriodCells cells = new(0, []);
-    private long previousMs, suspectMs, coveredMs;
+    private long previousMs, coveredMs;
 
-    // How old the previous value of a gauge was when another station handed it over.
-    private long previousAgeMs;
+    // A counter stores the time of its suspect reading here. A gauge stores how old its previous value was when another station handed it over.
+    // They share one field because every series of every key has an aggregator.
+    private long suspectOrAgeMs;
 
     // A partial copy has only the cells from this period on. It reads the earlier cells from the original.
     private long cellsFrom = long.MinValue;
@@ -55,7 +56,7 @@ internal sealed class Aggregator(Aggregation definition)
 
     public long SizeBytes => 120 + cells.Values.Length * sizeof(double);
 
-    private long HeldUntilMs => previousMs - previousAgeMs + definition.Sampling.MaxGapMs;
+    private long HeldUntilMs => previousMs - suspectOrAgeMs + definition.Sampling.MaxGapMs;
     private SeriesKind Kind => definition.Sampling.Kind;
     private bool IsLevel => Kind is SeriesKind.Gauge or SeriesKind.State;
     private SeriesAggregate Aggregate => definition.Sampling.Aggregate;
@@ -94,7 +95,7 @@ internal sealed class Aggregator(Aggregation definition)
         var timeMs = sample.TimeMs;
         var value = values[definition.Column];
         // A long span can begin before the settled samples. Its amount counts, but its other values are beyond the allowed lateness.
-        var isOutdated = !double.IsNaN(previous) && timeMs < (double.IsNaN(suspect) ? previousMs : suspectMs);
+        var isOutdated = !double.IsNaN(previous) && timeMs < (double.IsNaN(suspect) ? previousMs : suspectOrAgeMs);
         if (!double.IsNaN(value) && !isIdle && !isOutdated)
         {
             if (Kind == SeriesKind.Delta)
@@ -125,7 +126,7 @@ internal sealed class Aggregator(Aggregation definition)
         {
             var value = values[definition.Column];
             if (Kind == SeriesKind.Counter && value > peakRate) peakRate = value;
-            if (Kind == SeriesKind.Gauge && value >= 0 && previousMs == sample.TimeMs) previousAgeMs = (long)value;
+            if (Kind == SeriesKind.Gauge && value >= 0 && previousMs == sample.TimeMs) suspectOrAgeMs = (long)value;
             return;
         }
 
@@ -171,9 +172,10 @@ internal sealed class Aggregator(Aggregation definition)
     public AggregationState Save(in Periods periods) => new()
     {
         FirstPeriodMs = periods.StartOf(cells.First), Cells = { cells.Values.ToArray() }, PreviousMs = previousMs, Previous = previous,
-        SuspectMs = suspectMs, Suspect = suspect, PeakRate = peakRate, BeforeReset = beforeReset, CoveredMs = coveredMs,
+        Suspect = suspect, PeakRate = peakRate, BeforeReset = beforeReset, CoveredMs = coveredMs,
         Anomalies = { anomalies.Take((int)CounterAnomaly.Stale) }, StaleSteps = anomalies.ElementAtOrDefault((int)CounterAnomaly.Stale),
-        Unchanged = steps.Unchanged, StepMs = steps.StepMs, Step = steps.Step, IsolatedSteps = steps.Isolated, PreviousAgeMs = previousAgeMs,
+        Unchanged = steps.Unchanged, StepMs = steps.StepMs, Step = steps.Step, IsolatedSteps = steps.Isolated,
+        SuspectMs = IsLevel ? 0 : suspectOrAgeMs, PreviousAgeMs = IsLevel ? suspectOrAgeMs : 0,
     };
 
     public void Restore(AggregationState state, in Periods periods)
@@ -181,8 +183,7 @@ internal sealed class Aggregator(Aggregation definition)
         cells = new PeriodCells(periods.NearestTo(state.FirstPeriodMs), [.. state.Cells]);
         previousMs = state.PreviousMs;
         previous = state.Previous;
-        previousAgeMs = state.PreviousAgeMs;
-        suspectMs = state.SuspectMs;
+        suspectOrAgeMs = IsLevel ? state.PreviousAgeMs : state.SuspectMs;
         suspect = state.Suspect;
         peakRate = state.PeakRate;
         beforeReset = state.BeforeReset;
@@ -234,7 +235,7 @@ internal sealed class Aggregator(Aggregation definition)
         HoldUntil(timeMs, periods);
         previousMs = timeMs;
         previous = value;
-        previousAgeMs = 0;
+        suspectOrAgeMs = 0;
         Combine(periods.IndexOf(timeMs), value, 0, periods);
     }
 
@@ -261,7 +262,7 @@ internal sealed class Aggregator(Aggregation definition)
         }
         else if (!double.IsNaN(previous) && !isStart)
         {
-            suspectMs = timeMs;
+            suspectOrAgeMs = timeMs;
             suspect = reading;
             return;
         }
@@ -278,10 +279,10 @@ internal sealed class Aggregator(Aggregation definition)
         var isReset = suspect < previous;
         Count(isReset ? CounterAnomaly.Reset : CounterAnomaly.Jump);
         var isFromZero = suspect > 0 && suspect < previous / 2
-            && RateOf(suspect, suspectMs - previousMs) <= Math.Min(definition.RateMax, 2 * peakRate);
-        Grow(previousMs, suspectMs, isFromZero ? suspect : 0, periods);
+            && RateOf(suspect, suspectOrAgeMs - previousMs) <= Math.Min(definition.RateMax, 2 * peakRate);
+        Grow(previousMs, suspectOrAgeMs, isFromZero ? suspect : 0, periods);
         beforeReset = isReset ? previous : double.NaN;
-        previousMs = suspectMs;
+        previousMs = suspectOrAgeMs;
         previous = suspect;
         suspect = double.NaN;
     }
