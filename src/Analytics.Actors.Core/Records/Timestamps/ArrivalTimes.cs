@@ -70,7 +70,7 @@ internal sealed class ArrivalTimes(bool isEstimated)
         var ownMs = RecordTimestamp.Read(records[awaited].TimestampMs);
         var isTrusted = IsTrusted(ownMs, loggedMs);
         if (isTrusted && isEstimated) return awaited;
-        var newestMs = Math.Max(PreviousMs, isTrusted ? ownMs + RecordAge.LiveMs : 0);
+        var newestMs = isTrusted ? ownMs + RecordAge.LiveMs : 0;
         for (var index = 0; index < records.Length - 1; index++)
         {
             var timeMs = RecordTimestamp.Read(records[index].TimestampMs);

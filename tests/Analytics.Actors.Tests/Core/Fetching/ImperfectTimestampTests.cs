@@ -12,6 +12,9 @@ public sealed class ImperfectTimestampTests
 
     public static TheoryData<int> RunLengths => [1, 7, 500];
 
+    private static string StationOfOtherShard =>
+        Enumerable.Range(2, 9).Select(number => $"S{number}").First(id => Murmur2.Partition(id, 2) != Murmur2.Partition("S1", 2));
+
     [Theory]
     [InlineData(1, 12_000)]
     [InlineData(500, 12_000)]
@@ -34,13 +37,32 @@ public sealed class ImperfectTimestampTests
     public void A_record_waits_for_its_predecessor_of_another_shard(long timestamp, int outOfOrder)
     {
         var node = Stopped(shards: 2);
-        var other = Enumerable.Range(2, 9).Select(number => $"S{number}").First(id => Murmur2.Partition(id, 2) != Murmur2.Partition("S1", 2));
         for (var hour = 0; hour < 3; hour++) node.Price(hour, Past + (hour * Hour));
-        node.Reading(1, Past + Hour, other);
+        node.Reading(1, Past + Hour, StationOfOtherShard);
         node.Reading(1, timestamp);
         node.Restart();
         node.RightJoins().ShouldBe(1);
         node.Events.OfType<RecordsOutOfOrder>().Count().ShouldBe(outOfOrder);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void History_that_is_sent_to_a_running_node_does_not_depend_on_the_number_of_shards(int shards)
+    {
+        var node = Stopped(shards: shards);
+        node.Restart();
+        node.Price(9, node.NowMs);
+        node.Reading(9, node.NowMs);
+        node.AdvanceWithEnds(10_000);
+
+        // End offsets from the millisecond of a fetch count as current.
+        node.Advance(100);
+        for (var hour = 0; hour < 3; hour++) node.Price(hour, Past + (hour * Hour));
+        node.Reading(1, Past + Hour, StationOfOtherShard);
+        node.Reading(1, Past + Minute);
+        node.AdvanceWithEnds(10_000);
+        node.Joins().Select(call => (int?)call.Input["price"]).ShouldBe([9, 1]);
     }
 
     [Theory]
