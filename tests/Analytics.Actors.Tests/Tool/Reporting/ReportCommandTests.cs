@@ -4,6 +4,7 @@ using Analytics.Actors.Tests.Kafka;
 using Analytics.Actors.Tests.Tidy;
 using Analytics.Actors.Tests.Tool.Cli;
 using Analytics.Actors.Tests.Tool.RecordFiles.Logs;
+using Analytics.Actors.Tool.Reporting;
 
 namespace Analytics.Actors.Tests.Tool.Reporting;
 
@@ -69,6 +70,15 @@ public sealed class ReportCommandTests(BrokerFixture fixture) : IClassFixture<Br
         ((string)gun["station"]!, (double)gun["energyKwh"]!, (double)gun["minutes"]!["offline"]!).ShouldBe(("xA", 5, 0));
         gun = (await ReportLog.JsonAsync("--records", records, "--pipeline", pipeline, "--offline-after", "30min"))["guns"]![0]!;
         ((double)gun["minutes"]!["offline"]!).ShouldBe(80);
+    }
+
+    [Theory]
+    [InlineData("", false)]
+    [InlineData(""", "order": "estimated" """, true)]
+    public void A_pipeline_supplies_the_order_of_its_topic(string order, bool isEstimated)
+    {
+        var pipeline = PipelineFiles.Valid($$"""{ "modules": {}, "topics": { "UP": { "source": "in", "ocpp": "availability" {{order}} } } }""");
+        ReportViews.Of(pipeline, null)!.Pipeline(pipeline.TimeZone, null).HasEstimatedOrder("in").ShouldBe(isEstimated);
     }
 
     [Fact]
