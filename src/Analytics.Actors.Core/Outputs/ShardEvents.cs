@@ -61,6 +61,9 @@ internal sealed record CallEnded(
     /// <summary>The time in the module's input. In a backlog, it is earlier than <see cref="InputMs"/>, which is the node's time.</summary>
     public long InputTimeMs { get; init; } = InputMs;
 
+    /// <summary>The number of the call's trigger in its shard.</summary>
+    public long Trigger { get; init; }
+
     /// <summary>The event-time window that the module was called for; null if the call was not for a window.</summary>
     public EventSpan? Span { get; init; }
 }

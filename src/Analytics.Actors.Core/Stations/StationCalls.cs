@@ -175,7 +175,7 @@ internal struct StationCalls
         var isFinal = !AttemptPolicy.TryScheduleRetry(module, trigger, outcome, nowMs);
         outputs.Raise(new CallEnded(
             outputs.Shard, station.Id, module.Name, outcome.Kind, outcome.Reason, isFinal,
-            trigger.Captured?.NodeTimeMs ?? nowMs) { Span = trigger.Span, InputTimeMs = trigger.Captured?.TimeMs ?? nowMs });
+            trigger.Captured?.NodeTimeMs ?? nowMs) { Trigger = trigger.Id, Span = trigger.Span, InputTimeMs = trigger.Captured?.TimeMs ?? nowMs });
         if (isFinal) Finish(station, module, trigger, outcome, nowMs);
         else queue.PutBack(trigger);
     }

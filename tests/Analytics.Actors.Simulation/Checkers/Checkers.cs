@@ -41,11 +41,8 @@ internal sealed class Checkers(Cluster cluster)
     /// <summary>The version that processed each record of a keyed source, which is the version of the owner that committed the record.</summary>
     public Dictionary<(TopicPartition Partition, long Offset), long> KeyedVersions { get; } = [];
 
-    /// <summary>
-    /// The input and the entries that each call for an event-time window received. The key includes the input's capture time, because a forgotten station
-    /// restarts its revisions.
-    /// </summary>
-    public Dictionary<(ShardId Shard, Epoch Epoch, string Station, string Module, EventSpan Span, long InputMs), (string Saw, IReadOnlyList<string> Entries)> Seen { get; } = [];
+    /// <summary>The input and the entries that each call for an event-time window received.</summary>
+    public Dictionary<(ShardId Shard, Epoch Epoch, long Trigger), (string Saw, IReadOnlyList<string> Entries)> Seen { get; } = [];
 
     public long EventsApplied { get; private set; }
     public long EventsForwarded { get; private set; }
@@ -148,9 +145,8 @@ internal sealed class Checkers(Cluster cluster)
         if (call.Module.HandlerOf is not null) return;
         merges.OnCallStart(call, Report);
         tariffs.OnCallStart(call, Report);
-        if (call.Input.Span is { } span)
-            Seen[(call.Id.Shard, call.Id.Epoch, call.Input.Station, call.Module.Name, span, call.Input.TimeMs)] =
-                (SimulatedModules.InputText(call), SimulatedModules.EntriesOf(call));
+        if (call.Input.Span is not null)
+            Seen[(call.Id.Shard, call.Id.Epoch, call.Id.Trigger)] = (SimulatedModules.InputText(call), SimulatedModules.EntriesOf(call));
     }
 
     public void CallEnds(SimulatedProcess process, ModuleCall call) => calls.OnCallEnd(process, call);

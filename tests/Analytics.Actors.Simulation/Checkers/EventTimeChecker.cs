@@ -108,7 +108,7 @@ internal sealed class EventTimeChecker(Cluster cluster)
         void Wrong(string text) =>
             report(new Finding($"{ended.Module} of {ended.Station}, window {span.Start} to {span.End}, revision {span.Revision}: {text}", ended.Station));
         var gathered = Of(ended.Station, ended.Module);
-        var (saw, values) = cluster.Checkers.Seen[(committed.Shard, committed.Epoch, ended.Station, ended.Module, span, ended.InputTimeMs)];
+        var (saw, values) = cluster.Checkers.Seen[(committed.Shard, committed.Epoch, ended.Trigger)];
         if (!gathered.Calls.TryGetValue(span.StartMs, out var revisions)) gathered.Calls.Add(span.StartMs, revisions = []);
         if (!revisions.TryAdd(span.Revision, values))
             Wrong($"it was called twice, with {string.Join(" ", revisions[span.Revision])} and with {string.Join(" ", values)}");
