@@ -189,8 +189,8 @@ internal sealed class PartitionInput(
     private ArrivalTime? TimeOf(in LogRecord record, long fetchedMs)
     {
         if (Progress.Last is null && !IsStalled) return null;
-        // Records from before the clock are late, so they prove nothing about this record.
-        if (Merge.Intake.Clock is { IsLagging: true } clock) times.LateBeforeMs = clock.StoredMs;
+        // Records from before the clock are late, so they prove nothing about an own record. The clock may have passed those of other shards.
+        if (Merge.Intake.Clock is { IsLagging: true } clock) times.LateBeforeMs = record.Offset == cursor.Offset ? clock.StoredMs : 0;
         var time = times.FindAlone(record, fetchedMs) ?? times.Find(record, fetchedMs, runs.RecordsAfter(headIndex), WillGetMore);
         if (time is null) changed(this, 0);
         return time;

@@ -78,6 +78,25 @@ public sealed class ImperfectTimestampTests
         node.Events.OfType<RecordsOutOfOrder>().Sum(records => records.Count).ShouldBe(11);
     }
 
+    [Fact]
+    public void An_estimated_order_also_corrects_a_record_of_another_shard_that_the_clock_has_passed()
+    {
+        var node = Stopped("""
+            { "topics": { "READINGS": { "order": "estimated", "fields": ["hour"] }, "PRICES": { "fields": ["price"] } },
+              "modules": { "m": { "topics": ["PRICES", "READINGS"], "trigger": { "event": ["READINGS"] } } } }
+            """, new CoreNodeOptions { Shards = 2 });
+        node.Price(0, CoreNode.StartMs);
+        node.Restart();
+        node.Crash();
+        node.Advance(6 * Hour);
+        node.Reading(0, CoreNode.StartMs + (2 * Hour), StationOfOtherShard);
+        for (var count = 0; count < 8; count++) node.Reading(0, CoreNode.StartMs - Minute, StationOfOtherShard);
+        node.Reading(0, CoreNode.StartMs + (50 * Minute));
+        node.Price(1, CoreNode.StartMs + Hour);
+        node.Restart();
+        node.RightJoins().ShouldBe(1);
+    }
+
     [Theory]
     [InlineData(1, 1)]
     [InlineData(1, 20)]
