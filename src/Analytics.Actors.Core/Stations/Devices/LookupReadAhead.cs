@@ -3,8 +3,8 @@ using Analytics.Actors.Core.Sources;
 namespace Analytics.Actors.Core.Stations.Devices;
 
 /// <summary>
-/// Tracks the first of two passes over a partition of a lookup. It goes to the end of the partition and collects the <see cref="FirstEntries"/>. The
-/// second pass applies the records in time order.
+/// Reads one partition of a lookup topic up to its end offset to collect the <see cref="FirstEntries"/>. The shard then consumes the same records
+/// again in timestamp order.
 /// </summary>
 internal sealed class LookupReadAhead(FirstEntries entries, TopicPartition partition)
 {
