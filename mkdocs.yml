@@ -28,6 +28,7 @@ nav:
       - concepts.md
       - guarantees.md
       - backlogs.md
+      - outages.md
   - Chargers:
       - report.md
       - log-tutorial.md

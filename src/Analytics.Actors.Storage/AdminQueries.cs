@@ -58,7 +58,8 @@ internal static class AdminQueries
         var insert = session.Each("INSERT INTO earlier_run (store_id, shard, topic, partition, next_sequence) VALUES ($1, $2, $3, $4, $5)");
         foreach (var (run, next) in Renewals.EndsOf(before, shards.Select(shard => (shard.Shard, shard.State))))
             insert.Add(run.Store, run.Shard.Value, run.Topic, run.Partition, next);
-        session.Add("UPDATE shard SET epoch = $1, patch_epoch = NULL", Renewals.EpochAbove(shards.Max(shard => shard.Epoch), DateTimeOffset.UtcNow));
+        session.Add(
+            "UPDATE shard SET epoch = $1, patch_epoch = NULL, call_epoch = NULL", Renewals.EpochAbove(shards.Max(shard => shard.Epoch), DateTimeOffset.UtcNow));
         session.Add("UPDATE store SET store_id = $1", after);
         return new StoreRenewal(before, after, shardCount);
     }

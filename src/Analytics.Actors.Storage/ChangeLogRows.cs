@@ -15,9 +15,9 @@ internal static class ChangeLogRows
 {
     /// <summary>
     /// The assignments that raise a shard's epoch. Constraints require all of them. An earlier release omits some, so it cannot take over a shard
-    /// whose log or patches it would ignore.
+    /// whose log, patches or call rows it would ignore.
     /// </summary>
-    public const string RaiseEpoch = "epoch = epoch + 1, log_epoch = log_epoch + 1, patch_epoch = patch_epoch + 1";
+    public const string RaiseEpoch = "epoch = epoch + 1, log_epoch = log_epoch + 1, patch_epoch = patch_epoch + 1, call_epoch = call_epoch + 1";
 
     /// <summary>
     /// Queues the queries for a shard's log, which need a snapshot or the lock on the shard's row. After they have been sent, the returned function

@@ -22,6 +22,8 @@ partial class CheckpointStore
     public ValueTask<IReadOnlyList<NodeRow>> ReadNodesAsync(CancellationToken cancellation) =>
         QueryAsync(NodeQueries.ReadAsync, cancellation);
 
+    public ValueTask<bool> AllowsCallRowsAsync(CancellationToken cancellation) => QueryAsync(MembershipQueries.AllowsCallRowsAsync, cancellation);
+
     public ValueTask<IReadOnlyList<ShardOwnerRow>> ReadOwnersAsync(CancellationToken cancellation) =>
         QueryAsync(NodeQueries.ReadOwnersAsync, cancellation);
 

@@ -107,7 +107,8 @@ internal static class CheckpointWriter
         List<ShardId> passed = [];
         var fence = session.QueryEach(
             """
-            UPDATE shard SET checkpoint = $3, state = coalesce($4, state), log_epoch = CASE WHEN $4 IS NULL THEN epoch END, released = $5
+            UPDATE shard SET checkpoint = $3, state = coalesce($4, state), log_epoch = CASE WHEN $4 IS NULL THEN epoch END, released = $5,
+                call_epoch = CASE WHEN $7 THEN epoch ELSE call_epoch END
             WHERE shard = $1 AND epoch = $2 AND checkpoint = $3 - 1 AND rules <= $6 RETURNING shard
             """,
             row => row.Shard(0), passed);
@@ -115,7 +116,7 @@ internal static class CheckpointWriter
         {
             fence.Add(
                 checkpoint.Shard.Value, checkpoint.Epoch.Value, checkpoint.Number, isAppended ? null : checkpoint.ShardState, checkpoint.Release,
-                checkpoint.Version);
+                checkpoint.Version, checkpoint.UsesCallRows);
         }
 
         await session.SendAsync().ConfigureAwait(false);

@@ -53,9 +53,13 @@ internal static class MembershipQueries
         session.ReadAsync($"SELECT node FROM cluster_node WHERE {Alive(session)} ORDER BY node", row => row.Text(0));
 
     /// <summary>Queues a query for the running nodes whose release cannot read a change log with patches.</summary>
-    public static List<string> QueryNodesWithoutChangeLog(StoreSession session) =>
-        session.Query(
-            $"SELECT node FROM cluster_node WHERE supported_schema < {Migrations.Patches} AND {Alive(session, EarlierNodeGraceMs)}", row => row.Text(0));
+    public static List<string> QueryNodesWithoutChangeLog(StoreSession session) => session.Query(NodesBefore(Migrations.Patches, session), row => row.Text(0));
+
+    public static async ValueTask<bool> AllowsCallRowsAsync(StoreSession session) =>
+        (await session.ReadAsync(NodesBefore(Migrations.CallRows, session), row => row.Text(0)).ConfigureAwait(false)).Count == 0;
+
+    private static string NodesBefore(int schema, StoreSession session) =>
+        $"SELECT node FROM cluster_node WHERE supported_schema < {schema} AND {Alive(session, EarlierNodeGraceMs)}";
 
     /// <summary>Returns the SQL condition for a node that has sent a recent heartbeat and has neither left nor been declared down.</summary>
     private static string Alive(StoreSession session, long silentMs = NodeRow.VanishedAfterMs) =>

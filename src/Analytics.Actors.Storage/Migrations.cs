@@ -327,6 +327,10 @@ internal static class Migrations
             // supported_schema is alive. If one appears later, the constraint rejects its takeover of a shard that has written a patch. Any
             // later migration that raises the epochs must therefore raise patch_epoch too.
             Sql: "ALTER TABLE shard ADD COLUMN patch_epoch Long CONSTRAINT upgrade_this_node_to_read_patches CHECK (patch_epoch = epoch);"),
+        new(15, "call rows",
+            // Lets the table entity hold the inputs of pending calls. None is written while a node with a lower supported_schema is alive. If one appears
+            // later, the constraint rejects its takeover. Any later migration that raises the epochs must therefore raise call_epoch too.
+            Sql: "ALTER TABLE shard ADD COLUMN call_epoch Long CONSTRAINT upgrade_this_node_to_read_call_rows CHECK (call_epoch = epoch);"),
     ];
 
     /// <summary>The first schema version that records previous store ids.</summary>
@@ -345,6 +349,9 @@ internal static class Migrations
 
     /// <summary>The first schema version with patches.</summary>
     public const int Patches = 14;
+
+    /// <summary>The first schema version in which pending calls have rows of their own.</summary>
+    public const int CallRows = 15;
 
     /// <summary>The schema version that this binary reads and writes.</summary>
     public static int Latest => All[^1].Number;

@@ -21,7 +21,7 @@ namespace Analytics.Actors.Core.Batches;
 /// <param name="isAhead">Returns true if this shard has not yet read the given offset of a source partition.</param>
 internal sealed class BatchRegister(
     ShardSettings settings, ShardOutputs outputs, IBatchHandlers handlers, DedupOffsets dedupOffsets, TopicPartition log, StoredPositions progress,
-    Func<SourcePartition, long, bool> isAhead)
+    Func<SourcePartition, long, bool> isAhead, DeadlineHolds holds)
 {
     // A manifest arrives shortly after its record's station events, unless this shard is lagging.
     private const long HeldMaxMs = 600_000;
@@ -196,6 +196,12 @@ internal sealed class BatchRegister(
             {
                 OnManifestTimeout(batch, module, nowMs);
             }
+            else if (module is not null && holds.Covers(batch))
+            {
+                overdue.Remove(batch.Key);
+                holds.Waiting.Add(batch);
+                timers.Set(batch, null);
+            }
             else if (batch.IsFinished)
             {
                 if (batch.RevisionDueMs > 0 && module is not null)
@@ -219,6 +225,16 @@ internal sealed class BatchRegister(
                 // A window in which every station has reported completes at its deadline and does not count as timed out.
                 End(batch, module, module is null || !batch.HasAllOutcomes, nowMs);
             }
+        }
+    }
+
+    /// <summary>Restarts the timers of the batches that no hold covers any more.</summary>
+    public void HoldsExpired()
+    {
+        foreach (var batch in holds.Waiting.Where(batch => !holds.Covers(batch)).ToList())
+        {
+            holds.Waiting.Remove(batch);
+            Schedule(batch);
         }
     }
 
@@ -399,6 +415,7 @@ internal sealed class BatchRegister(
 
         batches.Remove(batch.Key);
         overdue.Remove(batch.Key);
+        holds.Waiting.Remove(batch);
         if (batch.WindowStartMs is not null) ClockOf(batch).Open.Remove(batch);
         finished.Add(batch.Key, batch);
         Changed(batch);
@@ -475,6 +492,7 @@ internal sealed class BatchRegister(
         }
 
         dirty.Remove(batch);
+        if (holds.Waiting.Count > 0) holds.Waiting.Remove(batch);
         overdue.Remove(batch.Key);
         batch.Delete(deletedRows);
     }

@@ -116,6 +116,9 @@ internal enum EntityKind
     /// Earlier releases neither read nor delete rows of this kind.
     /// </summary>
     HandlerCall = 5,
+
+    /// <summary>The input of a station's pending call (<see cref="CallRows"/>). Key: station id, U+001F, row number. Schema 15 introduced this kind.</summary>
+    Call = 6,
 }
 
 /// <summary>One entity's persisted state (protobuf). A null state in a checkpoint deletes the row.</summary>
@@ -191,6 +194,9 @@ internal sealed record ShardCheckpoint
 
     /// <summary>The configuration version that the owner runs.</summary>
     public long Version { get; init; }
+
+    /// <summary>True if the checkpoint may have <see cref="CallRows"/>. From then on, the store refuses a takeover by an earlier release.</summary>
+    public bool UsesCallRows { get; init; }
 
     /// <summary>Throws if a group commit contains two checkpoints of the same shard.</summary>
     public static void RequireOnePerShard(IReadOnlyList<ShardCheckpoint> checkpoints)
@@ -326,9 +332,11 @@ internal static class CheckpointStoreExtensions
 
     /// <summary>Reads the rows of the given stations and windows. A null list reads all rows of that kind in the shard.</summary>
     public static async ValueTask<IReadOnlyList<EntityState>> ReadStationsAsync(
-        this ICheckpointStore store, ShardId shard, IReadOnlyList<string>? stations, IReadOnlyList<string>? windowKeys, CancellationToken cancellation) =>
-    [
-        .. await store.ReadEntitiesAsync(shard, EntityKind.Station, stations, cancellation).ConfigureAwait(false),
-        .. await store.ReadEntitiesAsync(shard, EntityKind.Window, windowKeys, cancellation).ConfigureAwait(false),
-    ];
+        this ICheckpointStore store, ShardId shard, IReadOnlyList<string>? stations, IReadOnlyList<string>? windowKeys, CancellationToken cancellation)
+    {
+        var own = await store.ReadEntitiesAsync(shard, EntityKind.Station, stations, cancellation).ConfigureAwait(false);
+        if (stations is not null && CallRows.KeysIn(own) is [_, ..] keys)
+            own = CallRows.FillIn(own, await store.ReadEntitiesAsync(shard, EntityKind.Call, keys, cancellation).ConfigureAwait(false));
+        return [.. own, .. await store.ReadEntitiesAsync(shard, EntityKind.Window, windowKeys, cancellation).ConfigureAwait(false)];
+    }
 }

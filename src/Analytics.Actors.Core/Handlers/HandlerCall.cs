@@ -25,7 +25,7 @@ internal sealed class HandlerCall
     {
         Key = key;
         State = state;
-        Trigger = new Trigger(triggerId, $"{state.Module}.handler");
+        Trigger = new Trigger(triggerId, $"{state.Module}.handler") { RecordMs = state.CreatedMs };
         Trigger.AddBatch(BatchStateMessage.FromMessage(state.Batch));
         foreach (var trace in state.TraceParents) Trigger.AddTrace(trace);
     }
@@ -47,6 +47,9 @@ internal sealed class HandlerCall
 
     /// <summary>True once the call's row has committed. From then on, every owner of the shard calls the handler with this input.</summary>
     public bool IsCommitted { get; set; }
+
+    /// <summary>True if the call has failed, and the calls behind it run to show whether the handler or this batch is at fault.</summary>
+    public bool IsSetAside { get; set; }
 
     /// <summary>Returns the handler's input. Its fields are slices of the upload.</summary>
     public ModuleInput ToInput()

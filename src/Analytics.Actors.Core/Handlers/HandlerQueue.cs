@@ -5,13 +5,14 @@ using Analytics.Actors.Core.Stations;
 namespace Analytics.Actors.Core.Handlers;
 
 /// <summary>Runs the pending calls of one batch handler in one shard, under the <see cref="AttemptPolicy"/>.</summary>
-/// <remarks>Invariant: the calls never overlap, and they end in the order in which they were queued. A timed-out call blocks the queue until its code
-/// returns.</remarks>
+/// <remarks>Invariant: the calls never overlap, and they end in the order in which they were queued. Only a failed call that is set aside can be
+/// overtaken. A timed-out call blocks the queue until its code returns.</remarks>
 internal sealed class HandlerQueue(ModuleConfiguration module, CallRegister register, HandlerRows rows, HandlerOutcomes outcomes) : ICallOwner
 {
-    private readonly Queue<HandlerCall> calls = new();
+    private readonly LinkedList<HandlerCall> calls = new();
     private readonly ModuleConfiguration handler = module.Handler!;
-    private bool isRunning, isStuck;
+    private HandlerCall? running;
+    private bool isStuck;
 
     public string Id => "";
 
@@ -24,51 +25,63 @@ internal sealed class HandlerQueue(ModuleConfiguration module, CallRegister regi
     /// <summary>The size of the results of all pending calls.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>When the oldest call may start, in ms; null if it is running or waits for something other than time.</summary>
-    public long? NextDueMs => !isRunning && !isStuck && !register.IsClosed && !register.IsHolding
-        && calls.TryPeek(out var next) && next is { IsCommitted: true, Trigger.AwaitsIsolation: false } ? next.Trigger.RetryDueMs : null;
+    /// <summary>When the next call may start, in ms; null if a call is running or the next one waits for something other than time.</summary>
+    public long? NextDueMs => running is null && !isStuck && !register.IsClosed && !register.IsHolding && !register.Modules.IsSuspended(Name)
+        && Next is { IsCommitted: true, Trigger.AwaitsIsolation: false } next ? next.Trigger.RetryDueMs : null;
+
+    private HandlerCall? Next
+    {
+        get
+        {
+            var node = calls.First;
+            while (node is { Value.IsSetAside: true }) node = node.Next;
+            return node?.Value;
+        }
+    }
 
     /// <summary>Returns the state of a pending call, for diagnostics: running, retry or queued.</summary>
-    public string StateOf(HandlerCall call) => isRunning && call == calls.Peek() ? "running" : call.Trigger.RetryDueMs > 0 ? "retry" : "queued";
+    public string StateOf(HandlerCall call) => call == running ? "running" : call.Trigger.RetryDueMs > 0 ? "retry" : "queued";
 
     public void Add(HandlerCall call)
     {
-        calls.Enqueue(call);
+        calls.AddLast(call);
         Bytes += call.State.Upload.Length;
         register.Add(call.Trigger, this);
     }
 
-    /// <summary>Starts the oldest call if it is due. A call that has crashed the process too often fails instead.</summary>
+    /// <summary>Starts the next call if it is due. A call that has crashed the process too often fails instead.</summary>
     public void Start(long nowMs)
     {
         while (NextDueMs <= nowMs)
         {
-            var call = calls.Peek();
+            var call = Next!;
             if (AttemptPolicy.CrashFailureOf(handler, call.Trigger) is { } reason)
             {
-                Finish(new CallOutcome(CallOutcomeKind.Error, default, reason), nowMs);
+                Finish(call, new CallOutcome(CallOutcomeKind.Error, default, reason), nowMs);
             }
             else if (!AttemptPolicy.TryAwaitIsolation(register, handler, call.Trigger))
             {
-                isRunning = true;
+                running = call;
                 rows.Change(call);
-                AttemptPolicy.Begin(register, handler, call.Trigger, call.ToInput(), nowMs);
+                AttemptPolicy.Begin(register, this, handler, call.Trigger, call.ToInput(), nowMs);
             }
         }
     }
 
     public void CallReturned(Trigger trigger, CallOutcome outcome, bool releases, long nowMs)
     {
-        isRunning = false;
-        isStuck = !releases;
+        var call = Find(trigger);
+        if (call == running) (running, isStuck) = (null, !releases);
+        call.IsSetAside = false;
         if (AttemptPolicy.TryScheduleRetry(handler, trigger, outcome, nowMs))
         {
-            outcomes.Retry(calls.Peek(), outcome);
-            rows.Change(calls.Peek());
+            if (outcome.Kind != CallOutcomeKind.Deferred) outcomes.Retry(call, outcome);
+            rows.Change(call);
         }
         else
         {
-            Finish(outcome, nowMs);
+            if (outcome.IsSuccess) register.Modules.Succeeded(Name);
+            Finish(call, outcome, nowMs);
         }
 
         Start(nowMs);
@@ -82,27 +95,55 @@ internal sealed class HandlerQueue(ModuleConfiguration module, CallRegister regi
 
     public void StartIsolatedCall(long nowMs) => Start(nowMs);
 
+    public bool HasWorked(string module) => register.Modules.Worked.Contains(Name);
+
+    public void SetAside(Trigger trigger, long nowMs)
+    {
+        if (running?.Trigger != trigger) return;
+        running.IsSetAside = true;
+        running = null;
+        Start(nowMs);
+    }
+
+    public void ModuleResumed(string module, bool restoresAttempts, long nowMs)
+    {
+        foreach (var call in calls)
+            if (restoresAttempts && call != running && !call.IsSetAside && AttemptPolicy.RestoreAttempts(call.Trigger)) rows.Change(call);
+        Start(nowMs);
+    }
+
+    public bool MayProbe(Trigger trigger, bool mustBeNext) => running is null && !isStuck && (!mustBeNext || calls.First!.Value.Trigger == trigger);
+
+    // Only a committed call has the same input for every owner.
+    public ModuleInput? TryBuildInput(Trigger trigger, long nowMs) => Find(trigger) is { IsCommitted: true } call ? call.ToInput() : null;
+
     // Only the oldest call of the shard is of interest, so the time of this queue's oldest call serves for all its calls.
-    public long? InputMsOf(Trigger trigger) => calls.Peek().State.CreatedMs;
+    public long? InputMsOf(Trigger trigger) => calls.First!.Value.State.CreatedMs;
 
     /// <summary>Limits the retry delay to its own duration from the current time, in case the clock was set back.</summary>
     public void LimitTimers(long nowMs)
     {
-        if (calls.TryPeek(out var next)) AttemptPolicy.LimitRetryDelay(handler, next.Trigger, nowMs);
+        if (Next is { } next) AttemptPolicy.LimitRetryDelay(handler, next.Trigger, nowMs);
     }
 
-    /// <summary>Interrupts the running call for a graceful stop. An interrupted call does not count as an attempt.</summary>
+    /// <summary>Interrupts the calls without an outcome for a graceful stop. An interrupted call does not count as an attempt.</summary>
     public void Interrupt()
     {
-        if (!isRunning) return;
-        isRunning = false;
-        AttemptPolicy.Interrupt(calls.Peek().Trigger);
-        rows.Change(calls.Peek());
+        foreach (var call in calls.Where(call => call == running || call.IsSetAside))
+        {
+            call.IsSetAside = false;
+            AttemptPolicy.Interrupt(call.Trigger);
+            rows.Change(call);
+        }
+
+        running = null;
     }
 
-    private void Finish(in CallOutcome outcome, long nowMs)
+    private HandlerCall Find(Trigger trigger) => running?.Trigger == trigger ? running : calls.First(call => call.Trigger == trigger);
+
+    private void Finish(HandlerCall call, in CallOutcome outcome, long nowMs)
     {
-        var call = calls.Dequeue();
+        calls.Remove(call);
         Bytes -= call.State.Upload.Length;
         register.Remove(call.Trigger);
         rows.Delete(call);

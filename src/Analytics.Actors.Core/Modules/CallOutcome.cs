@@ -1,7 +1,16 @@
 namespace Analytics.Actors.Core.Modules;
 
 /// <summary>The kind of outcome of a module call.</summary>
-internal enum CallOutcomeKind { Result, Nothing, Error, Timeout }
+internal enum CallOutcomeKind
+{
+    Result,
+    Nothing,
+    Error,
+    Timeout,
+
+    /// <summary>The call returns to its queue, and the attempt does not count. The outcome has a reason only if the code has run and failed.</summary>
+    Deferred,
+}
 
 internal static class CallOutcomeKinds
 {
@@ -31,6 +40,14 @@ internal readonly record struct CallOutcome(CallOutcomeKind Kind, ReadOnlyMemory
 
     /// <summary>The version of the code that produced the outcome, or null if it is unknown.</summary>
     public string? Version { get; init; }
+
+    /// <summary>True for the error of a call whose code cannot be loaded.</summary>
+    public bool IsUnloadable { get; init; }
+
+    public bool IsSuccess => Kind is CallOutcomeKind.Result or CallOutcomeKind.Nothing;
+
+    /// <summary>The outcome of a call that was withdrawn before its code ran.</summary>
+    public static CallOutcome Deferred { get; } = new(CallOutcomeKind.Deferred, default, "");
 
     /// <summary>The reason that is reported for an enabled module that has neither built-in code nor user code.</summary>
     public const string NoCode = "no-code";

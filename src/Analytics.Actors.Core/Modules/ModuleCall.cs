@@ -10,4 +10,19 @@ internal sealed record ModuleCall(CallId Id, ModuleConfiguration Module, ModuleI
 {
     /// <summary>The trace contexts of the records that triggered the call, newest last.</summary>
     public IReadOnlyList<string> TraceParents { get; init; } = [];
+
+    /// <summary>The timestamp of the record that triggered the call, or the time of its timer or batch, in ms.</summary>
+    public long RecordMs { get; init; }
+
+    /// <summary>True if the station's previous call succeeded, so that a failure is evidence of an outage.</summary>
+    public bool HasWorked { get; init; }
+
+    /// <summary>True if the call has failed before, and that attempt did not count.</summary>
+    public bool IsRepeat { get; init; }
+
+    /// <summary>True if the node runs no other call beside this one.</summary>
+    public bool IsIsolated { get; init; }
+
+    /// <summary>True for a copy of a call that only tests whether the module works.</summary>
+    public bool IsProbe { get; init; }
 }

@@ -6,58 +6,10 @@ using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Core.Shards.Outages;
 using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Core.Nodes;
-
-/// <summary>Settings of the node's state machine. Times are in milliseconds.</summary>
-internal sealed record NodeSettings
-{
-    public const long DefaultReloadLimitMs = 1_000;
-
-    public required ShardSettings Shards { get; init; }
-
-    /// <summary>The maximum interval between checkpoints of a shard that has changes which it may not defer.</summary>
-    public long CheckpointIntervalMs { get; init; } = 1_000;
-
-    /// <summary>How long a shard defers its changes while records keep arriving, if it <see cref="Shard.MayDefer"/>.</summary>
-    public long DeferralMaxMs { get; init; }
-
-    /// <summary>The pause between commits while results are waiting, unless the last commit wrote a lot of state. At most 100.</summary>
-    public long UrgentIntervalMs { get; init; } = 10;
-
-    /// <summary>The lower bound to which that pause shrinks after a fast commit.</summary>
-    public long UrgentIntervalMinMs { get; init; } = long.MaxValue;
-
-    /// <summary>How long a revoked shard may finish its calls and send its outputs before its final checkpoint.</summary>
-    public long ReleaseLimitMs { get; init; } = 5_000;
-
-    /// <summary>
-    /// How long a shard may finish its calls and send its outputs before it restarts with a new configuration version. A reload waits less than a
-    /// revocation, because an interrupted call restarts immediately.
-    /// </summary>
-    public long ReloadLimitMs { get; init; } = DefaultReloadLimitMs;
-
-    /// <summary>Bounds of the random delay before a takeover or a failed commit is retried.</summary>
-    public int RetryPauseMinMs { get; init; } = 200;
-    public int RetryPauseMaxMs { get; init; } = 2_000;
-
-    public FetchLimits Fetching { get; init; } = FetchLimits.Default;
-
-    /// <summary>The meter of this executor's work. Null if the host does not limit turns.</summary>
-    public IWorkMeter? Meter { get; init; }
-
-    /// <summary>The cost after which a shard's turn ends. The meter of a node measures milliseconds.</summary>
-    public long TurnCostMax { get; init; } = 100;
-
-    /// <summary>The seed for the random delays.</summary>
-    public int Seed { get; init; }
-
-    /// <summary>
-    /// The number of cores in the process. With several, the host must pass each <see cref="IsolationEffect"/> to their coordinator.
-    /// </summary>
-    public int Executors { get; init; } = 1;
-}
 
 /// <summary>The lifecycle phase of a shard on this node.</summary>
 internal enum ShardPhase
@@ -84,6 +36,7 @@ internal sealed class NodeCore
     private readonly SortedList<ShardId, ShardSlot> slots = [];
     private readonly NodeCommits commits;
     private readonly CallIsolation isolation;
+    private readonly ExecutorSuspensions suspensions;
 
     // The distinct slots that changed since effects were last collected. The flag means that any slot may have changed.
     private readonly List<ShardSlot> touched = [];
@@ -100,6 +53,7 @@ internal sealed class NodeCore
     private long clockMs;
     private bool isStopping;
     private bool isHolding;
+    private bool mayWriteCallRows;
     private ShardSettings shardSettings;
     private long requestedVersion;
 
@@ -114,6 +68,7 @@ internal sealed class NodeCore
         sources = new ShardReaders(settings.Fetching);
         commits = new NodeCommits(settings, slots, DrawPauseMs);
         isolation = new CallIsolation(slots, isCoordinated: settings.Executors > 1);
+        suspensions = new ExecutorSuspensions(slots, isolation);
     }
 
     /// <summary>The record that a shard is processing; null between records. Read it after an exception, or while the loop hangs.</summary>
@@ -216,13 +171,14 @@ internal sealed class NodeCore
         ObserveClock(nowMs);
         // Frequent messages mark only the slots that they affect.
         isAnyTouched |= message is not (RunArrived or MessageArrived or PositionsSeen or LogEndsSeen or CallReturned
-            or CallReleased or OutputsSent or OutputRefused or TimePassed);
+            or CallReleased or CallDoubted or EvidenceCounted or OutputsSent or OutputRefused or TimePassed);
         switch (message)
         {
             case RunArrived read: Read(read, nowMs); break;
             case MessageArrived arrived:
                 Touch(new ShardId(arrived.Message.To))?.Receive(arrived.Message, nowMs);
                 sources.Receive(arrived.Message, nowMs);
+                if (arrived.Message.Evidence is { } evidence && arrived.Message.StoreId == shardSettings.StoreId) effects.Add(new ReportEvidence(evidence));
                 break;
             case SourceOpened opened: sources.Open(opened.Opening, nowMs); break;
             case PositionsSeen seen: positions.Update(seen.Positions, nowMs); break;
@@ -238,10 +194,17 @@ internal sealed class NodeCore
                 if (!isPeriodic) break;
                 foreach (var slot in slots.Values) Enter(slot).Shard?.UpdateEndOffsets(ends, nowMs);
                 break;
+            case CallRowsAllowed:
+                mayWriteCallRows = true;
+                foreach (var shard in Running) shard.Calls.MayWriteRows = true;
+                break;
             case SourceClosed closed: sources.Close(closed.Partition); break;
             case CallReturned returned: Touch(returned.Call.Shard)?.CallReturned(
                 returned.Call, returned.Outcome, returned.Releases, nowMs); break;
             case CallReleased released: Touch(released.Call.Shard)?.CallReleased(released.Call, nowMs); break;
+            case CallDoubted doubted: Touch(doubted.Call.Shard)?.Suspensions.Doubt(doubted.Call, doubted.HasEnded, nowMs); break;
+            case EvidenceCounted counted: Touch(counted.Shard)?.Suspensions.Share(counted.Evidence); break;
+            case SupervisorMessage supervised: suspensions.Handle(supervised, nowMs, effects); break;
             case OutputsSent sent: Sent(sent); break;
             case OutputRefused refused:
                 if (Touch(refused.Shard) is { } writer && writer.Epoch == refused.Epoch)
@@ -417,6 +380,8 @@ internal sealed class NodeCore
         Enter(slot);
         var shard = new Shard(shardSettings, recovered, positions, new TurnBudget(settings.Meter, settings.TurnCostMax), nowMs);
         if (isHolding) shard.Calls.Hold();
+        shard.Calls.MayWriteRows = mayWriteCallRows;
+        suspensions.Started(shard, nowMs);
         slot.Shard = shard;
         slot.Phase = ShardPhase.Running;
         slot.IsReloading = false;

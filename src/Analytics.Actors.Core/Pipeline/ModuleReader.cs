@@ -73,6 +73,7 @@ internal static class ModuleReader
             CallTimeoutMs = section.Find("callTimeout")?.Duration() ?? 30_000,
             Retries = (int)(section.Find("retries")?.Integer(0, RetriesMax) ?? 2),
             RetryDelayMs = section.Find("retryDelay")?.Duration() ?? 200,
+            MaxPauseMs = ReadMaxPause(section.Find("maxPause")) ?? 3_600_000,
             Pool = section.Find("pool")?.Text("the name of a pool") ?? "default",
             Batch = ReadBatch(section, span),
             OutputTopic = ReadOutput(section, name),
@@ -116,6 +117,16 @@ internal static class ModuleReader
         };
         section.Close();
         return draft;
+    }
+
+    private static long? ReadMaxPause(ConfigurationValue? value)
+    {
+        if (value is null) return null;
+        if (value.Kind == JsonValueKind.Number && value.Element.TryGetDouble(out var number) && number == 0) return 0;
+        if (value.TryString(out var text) && text == "unlimited") return long.MaxValue;
+        if (text is not null && DurationText.TryParse(text, out var ms)) return ms;
+        value.Reject($"must be 0, \"unlimited\" or a duration: {DurationText.Form}");
+        return null;
     }
 
     // Each entry is a module name, or an object with a name and options.

@@ -608,6 +608,9 @@ internal sealed record ModuleConfiguration
 
     /// <summary>The delay before the first retry. It doubles with each further retry.</summary>
     public long RetryDelayMs { get; init; } = 200;
+
+    /// <summary>How long a suspension of the module may pause reading. With 0, the module is never suspended.</summary>
+    public long MaxPauseMs { get; init; } = 3_600_000;
     public string Pool { get; init; } = "default";
     public BatchConfiguration Batch { get; init; } = new();
     public required string OutputTopic { get; init; }

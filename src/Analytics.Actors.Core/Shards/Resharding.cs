@@ -73,7 +73,7 @@ internal sealed class Resharding
         for (var number = 0; number < resharding.stored.Count; number++)
         {
             var shard = new ShardId(number);
-            foreach (var kind in new[] { EntityKind.Station, EntityKind.Window, EntityKind.Batch, EntityKind.HandlerCall })
+            foreach (var kind in new[] { EntityKind.Station, EntityKind.Window, EntityKind.Call, EntityKind.Batch, EntityKind.HandlerCall })
             {
                 var homes = new Dictionary<string, int>(StringComparer.Ordinal);
                 string? after = null;
@@ -151,6 +151,8 @@ internal sealed class Resharding
             case EntityKind.Window:
                 return new MovedEntity(
                     row.Kind, row.Key, ShardOf(StationRows.StationOf(row.Key), !StationRows.IsDeviceRow(pipeline, row)), null);
+            case EntityKind.Call:
+                return new MovedEntity(row.Kind, row.Key, ShardOf(StationRows.StationOf(row.Key), isCounted: true), null);
             case EntityKind.HandlerCall:
                 // A call follows its batch, so that it stays ahead of the batch's later revisions. The row of its attempts comes after its
                 // own row.
@@ -264,6 +266,7 @@ internal sealed class Resharding
             LastMessageSequence = lastSequence,
             ReshardedSequence = lastSequence,
             InternalTopicsRead = true,
+            WorkedModules = { Present.SelectMany(before => states[before.Shard].WorkedModules).Distinct() },
             // A new owner keeps the highest offset of each partition.
             Rewound = { Present.SelectMany(before => states[before.Shard].Rewound).Distinct() },
             GroupClocks =
@@ -276,6 +279,9 @@ internal sealed class Resharding
                 }),
             },
         };
+        // Any shard may receive the delayed calls.
+        if (Present.SelectMany(before => states[before.Shard].DeadlineHolds).SelectMany(hold => hold.Modules).Distinct().ToList() is [_, ..] delayed)
+            state.DeadlineHolds.AddRange(Enumerable.Range(0, count).Select(number => new DeadlineHold { Shard = number, Modules = { delayed } }));
         foreach (var clocks in Present.SelectMany(before => states[before.Shard].WindowClocks)
             .GroupBy(clock => (clock.Module, clock.Topic)))
         {

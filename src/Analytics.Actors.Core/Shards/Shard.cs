@@ -9,6 +9,7 @@ using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Core.Shards.Outages;
 using Analytics.Actors.Core.Sources;
 using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Core.Stations.Devices;
@@ -43,6 +44,7 @@ internal sealed class Shard
     private readonly RecordCursor cursor;
     private readonly GlobalWindows globals;
     private readonly ShardBacklog backlog;
+    private readonly DeadlineHolds holds;
     private readonly IdleClocks idleClocks;
     private readonly ISourceObserver[] observers;
 
@@ -77,7 +79,8 @@ internal sealed class Shard
         Calls = new CallRegister(Outputs, recovered.ReleasedGracefully ? 0 : settings.WriteAheadCheckpoints);
         cursors = new PartitionCursors(settings, Outputs, recovered.MinVersion);
         Handlers = new BatchHandlers(settings, Outputs, Calls);
-        backlog = new ShardBacklog(settings, Outputs, Calls, Handlers);
+        holds = new DeadlineHolds(Id, settings.ShardCount);
+        backlog = new ShardBacklog(settings, Outputs, Calls, Handlers, holds);
         observers = [.. settings.Pipeline.DeviceWindows.Values
             .Select(window => IDeviceProtocol.Instance.CreateSourceObserver(window, settings, Outputs)).OfType<ISourceObserver>()];
         Progress = new ShardProgress(settings, Id, Outputs.Clocks, cursors, observers, nowMs);
@@ -85,7 +88,7 @@ internal sealed class Shard
 
         // Each object calls only objects that were created before it: arrivals call stations, stations call batches, and batches call
         // handlers.
-        Batches = new BatchRegister(settings, Outputs, Handlers, DedupOffsets, deduplicator.BatchLog, otherShards, cursors.IsAhead);
+        Batches = new BatchRegister(settings, Outputs, Handlers, DedupOffsets, deduplicator.BatchLog, otherShards, cursors.IsAhead, holds);
         var outcomes = new OutcomeRouter(settings, Outputs, Batches);
 
         var pipeline = settings.Pipeline;
@@ -104,16 +107,18 @@ internal sealed class Shard
         arrivals = new Arrivals(
             settings, stationContext, stations, backlog, dispatcher, batches, cursors, observers, receiver, deduplicator, cursor, turn);
         messages = new ShardMessages(settings, Outputs, Calls, cursors, backlog, arrivals, batches, receiver);
+        Suspensions = new ShardSuspensions(settings, Outputs, Calls, stations, Batches, holds, backlog, cursors, messages);
 
         Scores = stationContext.Scores;
         FirstEntries = stationContext.Derived.FirstEntries;
         recovery = new ShardRecovery(
-            pipeline, Outputs, Calls, globals, stations, cursors, Batches, DedupOffsets, receiver, deduplicator, Scores, observers,
+            pipeline, Outputs, Calls, globals, stations, cursors, Batches, DedupOffsets, receiver, deduplicator, Scores, observers, holds,
             settings.IsExactlyOnce);
         recovery.Load(recovered, nowMs);
         Handlers.Restore(recovered.Entities, nowMs);
         // The previous owner's clock may have been ahead of this one.
         Batches.LimitTimers(nowMs);
+        Suspensions.Start(nowMs);
     }
 
     public ShardId Id { get; }
@@ -122,6 +127,7 @@ internal sealed class Shard
     public DedupOffsets DedupOffsets { get; } = new();
     public BatchRegister Batches { get; }
     public BatchHandlers Handlers { get; }
+    public ShardSuspensions Suspensions { get; }
     public ShardScores Scores { get; }
     public ShardProgress Progress { get; }
     public FirstEntries FirstEntries { get; }
@@ -224,6 +230,7 @@ internal sealed class Shard
             if (Batches.NextDueMs is { } batch) due = Math.Min(due, batch);
             if (Handlers.NextDueMs is { } handler) due = Math.Min(due, handler);
             if (messages.NextDueMs is { } again) due = Math.Min(due, again);
+            if (Suspensions.NextDueMs is { } review) due = Math.Min(due, review);
             return due;
         }
     }
@@ -240,7 +247,7 @@ internal sealed class Shard
     /// <summary>True if the shard has changes for a checkpoint.</summary>
     public bool IsDirty => !IsOutdated
         && (IsUrgent || cursors.IsDirty || cursors.HasOldSkips || stations.IsDirty || Batches.IsDirty || Handlers.IsDirty || globals.IsDirty
-            || Outputs.DeadLetters.IsDirty);
+            || Outputs.DeadLetters.IsDirty || holds.IsDirty);
 
     /// <summary>
     /// True if the unsaved changes can wait longer than a checkpoint interval. The next owner would restore them from a few records without
@@ -248,7 +255,7 @@ internal sealed class Shard
     /// </summary>
     public bool MayDefer =>
         MayDeferPositions && stations.ChangedCount < Math.Min(DeferredMax, settings.StationsMax) && !IsUrgent && !Calls.HasUnsavedProgress
-        && !stations.HasChangedTimelines && !Batches.IsDirty && !Handlers.IsDirty && !Outputs.DeadLetters.IsDirty;
+        && !stations.HasChangedTimelines && !Batches.IsDirty && !Handlers.IsDirty && !Outputs.DeadLetters.IsDirty && !holds.IsDirty;
 
     /// <summary>
     /// True if outbox acknowledgements are unsaved. They are written with the next change, or alone after a delay. Otherwise a crash would
@@ -316,10 +323,18 @@ internal sealed class Shard
     }
 
     /// <summary>See <see cref="ShardMessages.Receive"/>.</summary>
-    public void Receive(ShardMessage message, long nowMs) => messages.Receive(message, nowMs);
+    public void Receive(ShardMessage message, long nowMs)
+    {
+        Suspensions.Receive(message, nowMs);
+        messages.Receive(message, nowMs);
+    }
 
     /// <summary>See <see cref="ShardMessages.Take"/>.</summary>
-    public void TakeMessages(long nowMs, List<NodeEffect> effects) => messages.Take(nowMs, effects);
+    public void TakeMessages(long nowMs, List<NodeEffect> effects)
+    {
+        messages.Take(nowMs, effects);
+        Suspensions.TakeMessages(nowMs, effects);
+    }
 
     /// <summary>Collects the pending store reads: the required stations and the next page of a scan.</summary>
     public void TakeLoads(List<NodeEffect> effects)
@@ -370,6 +385,7 @@ internal sealed class Shard
     {
         stations.FireTimers(nowMs);
         cursors.TimePassed(nowMs);
+        Suspensions.TimePassed(nowMs);
         Batches.TimePassed(nowMs);
         Handlers.StartDue(nowMs);
         if (nowMs - sweptMs < SweepIntervalMs) return;
@@ -384,6 +400,7 @@ internal sealed class Shard
     {
         sweptMs = Math.Min(sweptMs, nowMs);
         stations.ClockSetBack(byMs, nowMs);
+        Suspensions.ClockSetBack(byMs);
         Batches.LimitTimers(nowMs);
         Handlers.LimitTimers(nowMs);
     }
@@ -400,6 +417,7 @@ internal sealed class Shard
     /// <param name="releases">False for a timed-out call whose code is still running.</param>
     public void CallReturned(CallId call, CallOutcome outcome, bool releases, long nowMs)
     {
+        if (outcome.Kind == CallOutcomeKind.Deferred) Suspensions.Deferred(call, nowMs);
         if (Calls.Returned(call, outcome, releases, nowMs) is Station station) stations.Track(station);
     }
 
@@ -448,7 +466,7 @@ internal sealed class Shard
         if (!MayDeferPositions) EndDeferral();
         Outputs.Pack(nowMs);
         CheckpointNumber++;
-        List<EntityState> entities = [];
+        List<EntityState> entities = [.. Calls.DeletedRows];
         stations.TakeChanged(CheckpointNumber, entities);
         globals.TakeChanged(entities);
         foreach (var observer in observers)
@@ -476,6 +494,7 @@ internal sealed class Shard
             DeadLettersExpired = expired,
             Release = release && MayRelease,
             Version = settings.ConfigurationVersion,
+            UsesCallRows = Calls.MayWriteRows,
         };
         committing = (checkpoint, Outputs.Outbox.TakeHeld(), nowMs);
         couldRelease.Taken = MayRelease;

@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Batches;
 using Analytics.Actors.Core.Handlers;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Routing;
@@ -6,10 +7,12 @@ using Analytics.Actors.Core.Stations;
 namespace Analytics.Actors.Core.Shards;
 
 /// <summary>Measures the shard's unfinished work for backpressure.</summary>
-internal sealed class ShardBacklog(ShardSettings settings, ShardOutputs outputs, CallRegister calls, BatchHandlers handlers)
+internal sealed class ShardBacklog(ShardSettings settings, ShardOutputs outputs, CallRegister calls, BatchHandlers handlers, DeadlineHolds holds)
 {
     // A group may occupy this many times the free capacity. One group thus gets 80% of the shard, and several busy groups get equal shares.
     private const double ShareFactor = 4;
+
+    private const double NearlyNothing = 0.01;
 
     // The channels whose events were refused for lack of capacity. They count as overtaken once this shard has read further records of its own.
     private readonly HashSet<InboundChannel> refused = [], overtaken = [];
@@ -29,10 +32,14 @@ internal sealed class ShardBacklog(ShardSettings settings, ShardOutputs outputs,
     public bool AcceptsRefusedEvents => Fullness < 1 || overtaken.Count > 0;
 
     /// <summary>
-    /// The highest utilization among the limits on pending calls, their inputs, outbox bytes and buffered records. Reading pauses at 1 or more.
+    /// The highest utilization among the limits on pending calls, their inputs, outbox bytes, buffered records and held batches. Reading pauses at 1.
     /// Results that wait for a batch handler count as outbox bytes. A buffered record counts as one call for each of its stations.
     /// </summary>
-    public double Fullness => Math.Max(CallShare(calls.PendingCount + stationEvents, calls.InputBytes), BufferShare);
+    public double Fullness =>
+        Math.Max(Math.Max(CallShare(calls.PendingCount + stationEvents, calls.InputBytes), BufferShare), calls.IsHolding ? 0 : holds.Fullness);
+
+    /// <summary>True from the <see cref="Fullness"/> at which a single group of topics is paused.</summary>
+    public bool IsNearLimit => Capacity(Fullness, Fullness) <= NearlyNothing;
 
     // The highest utilization among the limits that all topics use in the same way.
     private double BufferShare =>

@@ -18,7 +18,7 @@ internal sealed class ShardRecovery(
     PipelineConfiguration pipeline, ShardOutputs outputs, CallRegister calls, GlobalWindows globals, ShardStations stations,
     PartitionCursors cursors,
     BatchRegister batches, DedupOffsets offsets, MessageReceiver receiver, Deduplicator deduplicator, ShardScores scores,
-    ISourceObserver[] observers, bool isExactlyOnce)
+    ISourceObserver[] observers, DeadlineHolds holds, bool isExactlyOnce)
 {
     private readonly StateWriter writer = new();
 
@@ -27,6 +27,9 @@ internal sealed class ShardRecovery(
     {
         var state = ShardState.Parser.ParseFrom(recovered.ShardState);
         calls.NextTriggerId = Math.Max(1, state.NextTrigger);
+        calls.Modules.Worked.AddRange(
+            state.WorkedModules.Intersect(pipeline.Modules.Values.Concat(pipeline.Handlers).Where(module => module.Enabled).Select(module => module.Name)));
+        holds.Restore(state.DeadlineHolds, nowMs);
         deduplicator.MissingRecords = state.MissingRecords;
         batches.LateOutcomes = state.LateOutcomes;
         outputs.DeadLetters.Restore(state.LastDeadLetter, state.LastDeadLetterMs);
@@ -64,6 +67,8 @@ internal sealed class ShardRecovery(
     /// </summary>
     public byte[] Save()
     {
+        Write(ShardState.DeadlineHoldsFieldNumber, holds.Save());
+        for (var index = calls.Modules.Worked.Count - 1; index >= 0; index--) writer.Text(ShardState.WorkedModulesFieldNumber, calls.Modules.Worked[index]);
         Write(ShardState.MergedChannelsFieldNumber, outputs.Channels.All);
         writer.Number(ShardState.LookupDigestFieldNumber, stations.Scan.SavedLookupDigest);
         SaveClocks();

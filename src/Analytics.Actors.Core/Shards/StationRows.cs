@@ -54,7 +54,7 @@ internal static class StationRows
         if (station.CoreIsDirty || !station.WakeIsSaved)
         {
             station.Entry.SavedWakeMs = station.NextDueMs;
-            var state = StationStateWriter.Save(station);
+            var state = StationStateWriter.Save(station, entities);
             if (state.Length > 0 || station.Entry.WasSaved)
                 entities.Add(new EntityState(EntityKind.Station, station.Id, state.Length > 0 ? state : null));
             station.Entry.WasSaved = state.Length > 0;
@@ -89,6 +89,7 @@ internal static class StationRows
         var context = station.Context;
         // The station's own row is loaded last, because its captured inputs refer to windows.
         EntityState? own = null;
+        station.Entry.WasLoaded = true;
         // The window with the station's time zone is loaded first, because the other windows depend on the time zone.
         if (context.Pipeline.StationTimeZone is { } zone)
             rows = rows.OrderBy(row => row.Kind == EntityKind.Window && TopicOf(row) == zone.Topic ? 0 : 1);
@@ -173,6 +174,7 @@ internal static class StationRows
         var state = StationState.Parser.ParseFrom(row.State);
         station.Entry.WasSaved = true;
         station.IsPaused = state.Paused;
+        foreach (var module in state.FailedModules) station.Calls.Of(module).HasFailed = true;
         if (state.StatesExpireMs > 0 && station.States is { } states) states.ExpiresMs = state.StatesExpireMs;
         station.Entry.SavedWakeMs = state.WakeMs > 0 ? state.WakeMs : null;
         // The stored order is that of the queues. A call that has waited for a missing topic can follow a newer one.
@@ -185,6 +187,7 @@ internal static class StationRows
                 IsPlanned = saved.Planned,
                 RecordMs = saved.RecordMs,
                 ReadyMs = saved.ReadyMs,
+                Row = saved.Row,
             };
             station.CoreIsDirty |= AttemptPolicy.Restore(station.Context.Calls, trigger, saved.Attempts, saved.Failures, saved.Crashes);
             trigger.Awaits.AddRange(saved.Awaits);
@@ -195,6 +198,7 @@ internal static class StationRows
             if (saved.CapturedMs > 0) trigger.Captured = new CapturedInput(saved.CapturedMs, topics) { Span = trigger.Span };
             else trigger.Pinned = topics;
             station.Context.Calls.Measure(trigger);
+            trigger.IsInputSaved = true;
             if (saved.CapturedMs > 0 || trigger.IsAwaiting || !trigger.IsRequested)
             {
                 queue.Add(trigger);

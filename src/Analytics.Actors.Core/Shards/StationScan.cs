@@ -56,7 +56,7 @@ internal sealed class StationScan(bool isNew, bool readsAll, PipelineConfigurati
         {
             if (kind == EntityKind.Window) load.Add(StationRows.StationOf(row.Key));
             else if (readsAll || DueMs(row, nowMs) is not { } due || due <= nowMs + SoonMs) load.Add(row.Key);
-            // A station without a timer has a row only because it is paused.
+            // A station without a timer has a row only because it is paused or its last call has failed.
             else if (due < long.MaxValue) wake.Add((row.Key, due));
         }
 

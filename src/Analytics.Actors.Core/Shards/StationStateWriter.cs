@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Batches;
+using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
@@ -15,10 +16,22 @@ namespace Analytics.Actors.Core.Shards;
 /// </summary>
 internal static class StationStateWriter
 {
+    // From this position in a queue on, even the batches of a call are not worth writing again.
+    private const int LongQueue = 4;
+
+    /// <summary>The two parts of a call. Only the input goes to the call's own row.</summary>
+    [Flags]
+    private enum Fields { Progress = 1, Input = 2 }
+
     /// <summary>Returns the station's row, which is empty if the station has nothing to persist.</summary>
-    public static byte[] Save(Station station)
+    /// <param name="callRows">Receives the new and changed <see cref="CallRows"/>.</param>
+    public static byte[] Save(Station station, List<EntityState> callRows)
     {
         var state = station.Context.WindowContexts.Writer;
+        foreach (var queue in station.Calls.Queues.All)
+            for (var position = 0; position < queue.Count; position++) SaveRow(station, queue[position], position, callRows, state);
+        for (var index = station.Calls.Queues.Count - 1; index >= 0; index--)
+            if (station.Calls.Queues.At(index) is { HasFailed: true } failed) state.Text(StationState.FailedModulesFieldNumber, failed.Name);
         if (station.States is { ExpiresMs: not DueTimes.Never } states)
             state.Number(StationState.StatesExpireMsFieldNumber, states.ExpiresMs);
         state.Flag(StationState.PausedFieldNumber, station.IsPaused);
@@ -44,6 +57,28 @@ internal static class StationStateWriter
         return state.Take();
     }
 
+    // Most calls end before their second checkpoint, so a row of their own would cost more than it saves.
+    private static void SaveRow(Station station, Trigger trigger, int position, List<EntityState> rows, StateWriter state)
+    {
+        var calls = station.Context.Calls;
+        var isDue = trigger.Row > 0 ? !trigger.IsInputSaved
+            : calls.MayWriteRows && (trigger.IsInputSaved || calls.Modules.Delayed.Contains(trigger.Module)) && (position >= LongQueue || HoldsData(trigger));
+        trigger.IsInputSaved = true;
+        if (!isDue) return;
+        if (trigger.Row == 0) trigger.Row = trigger.Id;
+        WriteFields(trigger, Fields.Input, station.Context.Modules.GetValueOrDefault(trigger.Module)?.Forecast, state);
+        rows.Add(new EntityState(EntityKind.Call, CallRows.KeyOf(station.Id, trigger.Row), state.Take()));
+    }
+
+    private static bool HoldsData(Trigger trigger)
+    {
+        foreach (ref readonly var topic in TopicsOf(trigger))
+            if (topic.IsSuperseded) return true;
+        return false;
+    }
+
+    private static ReadOnlySpan<Stations.CapturedTopic> TopicsOf(Trigger trigger) => trigger.Captured?.Topics ?? trigger.Pinned.AsSpan();
+
     private static void Write(WaitingSlots seconds, StateWriter state)
     {
         for (var index = seconds.Count - 1; index >= 0; index--)
@@ -67,36 +102,49 @@ internal static class StationStateWriter
     private static void Write(Trigger trigger, ForecastConfiguration? forecast, StateWriter state)
     {
         var start = state.Length;
-        state.Number(TriggerState.ReadyMsFieldNumber, trigger.ReadyMs);
-        state.Number(TriggerState.CrashesFieldNumber, trigger.Crashes);
-        state.Number(TriggerState.RecordMsFieldNumber, trigger.Batches.Count == 0 ? Math.Max(0, trigger.RecordMs) : 0);
-        state.Flag(TriggerState.PlannedFieldNumber, trigger.IsPlanned);
-        state.Flag(TriggerState.UnrequestedFieldNumber, !trigger.IsRequested);
-        if (trigger.IsAwaiting)
+        WriteFields(trigger, trigger.Row > 0 ? Fields.Progress : Fields.Progress | Fields.Input, forecast, state);
+        state.Close(StationState.TriggersFieldNumber, start);
+    }
+
+    private static void WriteFields(Trigger trigger, Fields fields, ForecastConfiguration? forecast, StateWriter state)
+    {
+        var (progress, input) = ((fields & Fields.Progress) != 0, (fields & Fields.Input) != 0);
+        if (progress)
+        {
+            state.Number(TriggerState.RowFieldNumber, trigger.Row);
+            state.Number(TriggerState.ReadyMsFieldNumber, trigger.ReadyMs);
+            state.Number(TriggerState.CrashesFieldNumber, trigger.Crashes);
+        }
+
+        state.Number(TriggerState.RecordMsFieldNumber, input && trigger.Batches.Count == 0 ? Math.Max(0, trigger.RecordMs) : 0);
+        state.Flag(TriggerState.PlannedFieldNumber, input && trigger.IsPlanned);
+        state.Flag(TriggerState.UnrequestedFieldNumber, progress && !trigger.IsRequested);
+        if (progress && trigger.IsAwaiting)
         {
             var listStart = state.Length;
             for (var index = trigger.Awaits.Count - 1; index >= 0; index--) state.Varint((ulong)trigger.Awaits[index]);
             state.Close(TriggerState.AwaitsFieldNumber, listStart);
         }
 
-        if (trigger.Span is { } span)
+        if (input && trigger.Span is { } span)
         {
             state.Number(TriggerState.SpanRevisionFieldNumber, span.Revision);
             state.Number(TriggerState.SpanEndMsFieldNumber, span.EndMs);
             state.Number(TriggerState.SpanStartMsFieldNumber, span.StartMs);
         }
 
-        state.Number(TriggerState.FailuresFieldNumber, trigger.Failures);
-        var topics = trigger.Captured is { } captured ? captured.Topics.AsSpan() : trigger.Pinned.AsSpan();
-        for (var index = topics.Length - 1; index >= 0; index--) Write(topics[index], forecast, state);
-        state.Number(TriggerState.IncompleteDueMsFieldNumber, trigger.IncompleteDueMs ?? 0);
-        state.Number(TriggerState.CapturedMsFieldNumber, trigger.Captured?.TimeMs ?? 0);
-        state.Number(TriggerState.AttemptsFieldNumber, trigger.Attempts);
-        for (var index = trigger.Batches.Count - 1; index >= 0; index--)
+        if (progress) state.Number(TriggerState.FailuresFieldNumber, trigger.Failures);
+        var topics = input ? TopicsOf(trigger) : [];
+        // A call's own row must stay valid when the windows change.
+        for (var index = topics.Length - 1; index >= 0; index--)
+            Write(progress ? topics[index] : topics[index] with { Window = null }, forecast, state);
+        if (progress) state.Number(TriggerState.IncompleteDueMsFieldNumber, trigger.IncompleteDueMs ?? 0);
+        if (input) state.Number(TriggerState.CapturedMsFieldNumber, trigger.Captured?.TimeMs ?? 0);
+        if (progress) state.Number(TriggerState.AttemptsFieldNumber, trigger.Attempts);
+        for (var index = input ? trigger.Batches.Count - 1 : -1; index >= 0; index--)
             BatchStateMessage.Write(TriggerState.BatchesFieldNumber, trigger.Batches[index], state);
-        state.Text(TriggerState.ModuleFieldNumber, trigger.Module);
-        state.Number(TriggerState.IdFieldNumber, trigger.Id);
-        state.Close(StationState.TriggersFieldNumber, start);
+        if (input) state.Text(TriggerState.ModuleFieldNumber, trigger.Module);
+        if (progress) state.Number(TriggerState.IdFieldNumber, trigger.Id);
     }
 
     private static void Write(in Stations.CapturedTopic captured, ForecastConfiguration? forecast, StateWriter state)

@@ -16,22 +16,33 @@ internal static class AttemptPolicy
     /// <summary>Returns true if the next attempt must run alone and has to wait for its turn. The register then starts the call later.</summary>
     public static bool TryAwaitIsolation(CallRegister register, ModuleConfiguration module, Trigger trigger)
     {
-        if (trigger.Crashes < CrashesBeforeIsolation(module) || register.MayRunIsolated(trigger)) return false;
+        if (!MustRunAlone(module, trigger) || register.MayRunIsolated(trigger)) return false;
         register.AwaitIsolation(trigger);
         return true;
     }
 
-    public static void Begin(CallRegister register, ModuleConfiguration module, Trigger trigger, ModuleInput input, long nowMs)
+    public static bool MustRunAlone(ModuleConfiguration module, Trigger trigger) => trigger.Crashes >= CrashesBeforeIsolation(module);
+
+    public static bool IsRetried(ModuleConfiguration module, int attempt, in CallOutcome outcome) =>
+        outcome.Kind == CallOutcomeKind.Error && attempt <= module.Retries;
+
+    public static void Begin(CallRegister register, ICallOwner owner, ModuleConfiguration module, Trigger trigger, ModuleInput input, long nowMs)
     {
         trigger.Attempts++;
         trigger.BeganMs = nowMs;
-        register.Begin(module, trigger, input);
+        register.Begin(module, trigger, input, owner);
     }
 
-    /// <summary>Schedules another attempt after an error. Returns false if the outcome is final.</summary>
+    /// <summary>Schedules another attempt after an error or a deferral. Returns false if the outcome is final.</summary>
     public static bool TryScheduleRetry(ModuleConfiguration module, Trigger trigger, in CallOutcome outcome, long nowMs)
     {
-        if (outcome.Kind != CallOutcomeKind.Error || trigger.Attempts > module.Retries) return false;
+        if (outcome.Kind == CallOutcomeKind.Deferred)
+        {
+            Defer(trigger, hasFailed: outcome.Reason.Length > 0);
+            return true;
+        }
+
+        if (!IsRetried(module, trigger.Attempts, outcome)) return false;
         trigger.Failures++;
         trigger.RetryDueMs = nowMs + RetryDelayMs(module, trigger);
         return true;
@@ -50,10 +61,27 @@ internal static class AttemptPolicy
     /// <summary>Takes back the running attempt for a graceful stop.</summary>
     public static void Interrupt(Trigger trigger) => trigger.Attempts--;
 
+    /// <summary>Takes back the failed attempts of a call that is not running, because an outage has caused them. Returns false if there are none.</summary>
+    public static bool RestoreAttempts(Trigger trigger)
+    {
+        if (trigger.Failures == 0) return false;
+        (trigger.Attempts, trigger.Failures, trigger.RetryDueMs) = (trigger.Crashes, 0, 0);
+        return true;
+    }
+
     /// <summary>Limits the retry delay to its own duration from the current time, in case the clock was set back.</summary>
     public static void LimitRetryDelay(ModuleConfiguration module, Trigger trigger, long nowMs)
     {
         if (trigger.RetryDueMs > 0) trigger.RetryDueMs = Math.Min(trigger.RetryDueMs, nowMs + RetryDelayMs(module, trigger));
+    }
+
+    private static void Defer(Trigger trigger, bool hasFailed)
+    {
+        Interrupt(trigger);
+        trigger.RetryDueMs = 0;
+        if (!hasFailed) return;
+        // The call has run without crashing the process, so the earlier crashes were not its fault.
+        (trigger.Attempts, trigger.Crashes, trigger.IsRepeat) = (trigger.Failures, 0, true);
     }
 
     private static long RetryDelayMs(ModuleConfiguration module, Trigger trigger) => module.RetryDelayMs << Math.Min(trigger.Attempts - 1, DoublingsMax);

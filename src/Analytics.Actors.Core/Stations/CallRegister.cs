@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
@@ -42,6 +43,16 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
     public bool IsWriteAhead => writeAheadCheckpoints > 0;
 
     public long NextTriggerId { get; set; } = 1;
+
+    /// <summary>True if all nodes can read <see cref="CallRows"/>.</summary>
+    public bool MayWriteRows { get; set; }
+
+    /// <summary>The rows of ended calls, which the next checkpoint deletes.</summary>
+    public List<EntityState> DeletedRows { get; } = [];
+
+    public ModuleStandings Modules { get; } = new();
+
+    public IEnumerable<(ICallOwner Owner, Trigger Trigger)> Pending => pending.Values;
 
     public int PendingCount => pending.Count;
 
@@ -104,7 +115,9 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
 
     public void Remove(Trigger trigger)
     {
-        if (pending.Remove(trigger.Id)) Account(trigger, -1, -trigger.InputBytes);
+        if (!pending.Remove(trigger.Id, out var call)) return;
+        Account(trigger, -1, -trigger.InputBytes);
+        if (trigger.Row > 0) DeletedRows.Add(new EntityState(EntityKind.Call, CallRows.KeyOf(call.Owner.Id, trigger.Row), null));
     }
 
     /// <summary>Updates the size of a pending call after its input was pinned or captured. A checkpoint stores shared data once for each call.</summary>
@@ -114,6 +127,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
         foreach (ref readonly var topic in trigger.Captured?.Topics ?? trigger.Pinned.AsSpan()) bytes += topic.Fragment?.SizeBytes ?? 0;
         Account(trigger, 0, bytes - trigger.InputBytes);
         trigger.InputBytes = bytes;
+        trigger.IsInputSaved = false;
     }
 
     public bool TryFind(long triggerId, out Trigger trigger)
@@ -122,6 +136,8 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
         trigger = pair.Trigger;
         return found;
     }
+
+    public (ICallOwner Owner, Trigger Trigger)? FindRunning(CallId call) => running.Contains(call) ? pending[call.Trigger] : null;
 
     public bool MayRunIsolated(Trigger trigger) => trigger == isolated;
 
@@ -140,6 +156,8 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
         isolated.AwaitsIsolation = false;
         var owner = pending[isolated.Id].Owner;
         owner.StartIsolatedCall(nowMs);
+        // The call of a suspended module asks for isolation again.
+        if (!IsIsolating) isolated = null;
         return owner;
     }
 
@@ -150,15 +168,23 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
         outputs.Calls.Clear();
     }
 
-    public void Begin(ModuleConfiguration module, Trigger trigger, ModuleInput input)
+    public void Begin(ModuleConfiguration module, Trigger trigger, ModuleInput input, ICallOwner owner)
     {
-        var id = IdOf(trigger);
-        running.Add(id);
+        var call = CallOf(module, trigger, input, owner);
+        running.Add(call.Id);
         HasUnsavedProgress = true;
-        var call = new ModuleCall(id, module, input) { TraceParents = trigger.Traces.All };
         if (trigger.Id < firstTrusted || trigger.Crashes > 0 || (IsWriteAhead && trigger.Span is not null)) withheld.Add(call);
         else outputs.Calls.Add(call);
     }
+
+    public ModuleCall CallOf(ModuleConfiguration module, Trigger trigger, ModuleInput input, ICallOwner owner) => new(IdOf(trigger), module, input)
+    {
+        TraceParents = trigger.Traces.All,
+        RecordMs = trigger.RecordMs > 0 ? trigger.RecordMs : trigger.Batches is [.., { RecordMs: > 0 } last] ? last.RecordMs : input.TimeMs,
+        HasWorked = owner.HasWorked(module.Name),
+        IsRepeat = trigger.IsRepeat,
+        IsIsolated = trigger == isolated,
+    };
 
     /// <summary>Passes the outcome of a call to its owner and returns that owner; null if the outcome is no longer needed.</summary>
     /// <param name="releases">False for a timed-out call whose code is still running. That call keeps its queue blocked.</param>
@@ -222,6 +248,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
     public void CheckpointTaken()
     {
         HasUnsavedProgress = false;
+        DeletedRows.Clear();
         committing = withheld.Count;
         if (isolatedOutcome == IsolatedOutcome.Unsaved) isolatedOutcome = IsolatedOutcome.Committing;
     }

@@ -19,4 +19,22 @@ internal interface ICallOwner
 
     /// <summary>Starts the call that has waited to run alone.</summary>
     void StartIsolatedCall(long nowMs);
+
+    /// <inheritdoc cref="ModuleCall.HasWorked"/>
+    bool HasWorked(string module);
+
+    /// <summary>Starts the next call of a module whose suspension has ended.</summary>
+    void ModuleResumed(string module, bool restoresAttempts, long nowMs);
+
+    /// <summary>Returns true if a pending call has its input, and no call that it must not overlap is running.</summary>
+    /// <param name="mustBeNext">True if the call must also be the first in its queue.</param>
+    bool MayProbe(Trigger trigger, bool mustBeNext);
+
+    /// <summary>Returns the input for a probe, or null if it cannot be built.</summary>
+    ModuleInput? TryBuildInput(Trigger trigger, long nowMs);
+
+    /// <summary>Signals that a running call has failed, and that it is not yet known whether the failure counts.</summary>
+    void SetAside(Trigger trigger, long nowMs)
+    {
+    }
 }

@@ -33,6 +33,9 @@ internal sealed class ModuleQueue(string module) : INamed
     /// </summary>
     public long WaitUntilMs { get; set; }
 
+    /// <summary>Whether the last call has failed. Null if no call has ended since the station was loaded, unless a failure was stored.</summary>
+    public bool? HasFailed { get; set; }
+
     /// <summary>The module's latest result if no window stores it. It is used only for diagnostics.</summary>
     public ReadOnlyMemory<byte> LastResult { get; set; }
 
@@ -60,6 +63,12 @@ internal sealed class ModuleQueue(string module) : INamed
     /// </summary>
     public Trigger? Skippable =>
         Running is null && ReadyCount > 0 && ready![0] is { IsRequested: false, IsAwaiting: false, Captured: null } next ? next : null;
+
+    /// <summary>The first of the triggers that wait for no topic and are not running.</summary>
+    public Trigger? First => ReadyCount > 0 ? ready![0] : null;
+
+    /// <summary>The newest trigger that waits for no topic.</summary>
+    public Trigger? Last => ReadyCount > 0 ? ready![^1] : Running;
 
     private int ReadyCount => ready?.Count ?? 0;
 

@@ -83,7 +83,7 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
         {
             var dueMs = Math.Min(Timers.RecheckDueMs, Intervals.DueMs);
             dueMs = Math.Min(dueMs, States?.ExpiresMs ?? DueTimes.Never);
-            return DueTimes.Earlier(dueMs == DueTimes.Never ? null : dueMs, Calls.NextDueMs(!context.Calls.IsHolding));
+            return DueTimes.Earlier(dueMs == DueTimes.Never ? null : dueMs, Calls.NextDueMs(context.Calls));
         }
     }
 
@@ -215,6 +215,33 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
     }
 
     public void StartIsolatedCall(long nowMs) => Calls.Start(this, nowMs);
+
+    public bool HasWorked(string module) =>
+        Calls.Of(module).HasFailed is { } hasFailed ? !hasFailed : Entry.WasLoaded && context.Calls.Modules.Worked.Contains(module);
+
+    public void ModuleResumed(string module, bool restoresAttempts, long nowMs)
+    {
+        var queue = Calls.Of(module);
+        if (queue.WaitUntilMs != ModuleQueue.GivenUp) queue.WaitUntilMs = nowMs + context.Modules[module].CallTimeoutMs;
+        if (restoresAttempts && queue.First is { } first) isDirty |= AttemptPolicy.RestoreAttempts(first);
+        Calls.Start(this, nowMs);
+    }
+
+    public bool MayProbe(Trigger trigger, bool mustBeNext) =>
+        trigger.Captured is not null && Calls.Of(trigger.Module) is { Running: null, IsStuck: false } queue && (!mustBeNext || queue.Next == trigger);
+
+    public ModuleInput? TryBuildInput(Trigger trigger, long nowMs)
+    {
+        try
+        {
+            return StationCalls.InputOf(this, context.Modules[trigger.Module], trigger, nowMs);
+        }
+        catch (Exception)
+        {
+            // The call itself reports the error when it starts.
+            return null;
+        }
+    }
 
     /// <summary>
     /// Drops the entries past their TTL from all windows. If the station is then empty, also drops the interval timers that its first event

@@ -17,6 +17,9 @@ internal struct StationCalls
     public const string PausedReason = "the station is paused";
     private const string NoOutputReason = "the module's dependencies returned no result";
 
+    // Dependent modules wait this much longer for a deferred call whose code hangs, because a suspension may follow.
+    private const long DeferredWaitMs = 30_000;
+
     private NamedItems<ModuleQueue> queues;
 
     public readonly NamedItems<ModuleQueue> Queues => queues;
@@ -51,11 +54,11 @@ internal struct StationCalls
     }
 
     /// <summary>Returns when the next timer is due, in ms; null if there is none.</summary>
-    /// <param name="canStart">True if calls are allowed to start.</param>
-    public readonly long? NextDueMs(bool canStart)
+    public readonly long? NextDueMs(CallRegister register)
     {
         long? due = null;
-        foreach (var queue in queues.All) due = DueTimes.Earlier(due, queue.NextDueMs(canStart));
+        foreach (var queue in queues.All)
+            if (!register.Modules.IsSuspended(queue.Name)) due = DueTimes.Earlier(due, queue.NextDueMs(!register.IsHolding));
         return due;
     }
 
@@ -68,8 +71,9 @@ internal struct StationCalls
     /// <summary>True if a call on this clock is about to produce a result that later inputs of the station contain.</summary>
     public readonly bool AwaitsResults(Station station, GroupClock clock)
     {
+        var context = station.Context;
         foreach (var queue in queues.All)
-            if (queue.IsBusy && station.Context.IsDependency(queue.Name, clock)) return true;
+            if (queue.IsBusy && context.IsDependency(queue.Name, clock) && !context.Calls.Modules.IsSuspended(queue.Name)) return true;
         return false;
     }
 
@@ -94,10 +98,12 @@ internal struct StationCalls
             SmallList<Trigger> awaited = default;
             foreach (var dependency in step.WaitsFor)
             {
-                if (begun[dependency] is { } before && !IsGivenUp(before, nowMs)) awaited.Add(before);
+                if (begun[dependency] is { } before && !IsGivenUp(station, before, nowMs)) awaited.Add(before);
                 else own = Inputs.WithStaleOutput(station, own, steps[dependency].Module.OutputTopic, nowMs);
             }
 
+            if (station.Context.Calls.Modules.Delayed.Count > 0 && (step.IsDirect || awaited.Count > 0))
+                AwaitDelayed(station, plan, step, pending, ref awaited, nowMs);
             var trigger = Fire(station, step, awaited, pending, own, nowMs, ownSpan, traceParent);
             trigger?.RecordMs = recordMs;
             if (begun.Length > 0) begun[index] = trigger;
@@ -138,7 +144,8 @@ internal struct StationCalls
             {
                 if (queue.Next is { ReadyMs: 0 } next && context.ClockOf(context.Modules[queue.Name]) is { IsLagging: true } clock)
                     next.ReadyMs = clock.At(nowMs);
-                if (mayStart && queue.TakeNext(nowMs) is { } trigger) hasFailed |= !TryStart(station, queue, trigger, nowMs);
+                if (mayStart && !context.Calls.Modules.IsSuspended(queue.Name) && queue.TakeNext(nowMs) is { } trigger)
+                    hasFailed |= !TryStart(station, queue, trigger, nowMs);
             }
 
             // The failure is an outcome: dependent modules and the next trigger may be ready now.
@@ -170,14 +177,25 @@ internal struct StationCalls
         var queue = Of(module.Name);
         queue.Running = null;
         queue.IsStuck = !releases;
-        queue.WaitUntilMs = nowMs + module.CallTimeoutMs;
+        queue.WaitUntilMs = nowMs + module.CallTimeoutMs + (outcome.Kind == CallOutcomeKind.Deferred ? DeferredWaitMs : 0);
         station.CoreIsDirty = true;
         var isFinal = !AttemptPolicy.TryScheduleRetry(module, trigger, outcome, nowMs);
-        outputs.Raise(new CallEnded(
-            outputs.Shard, station.Id, module.Name, outcome.Kind, outcome.Reason, isFinal,
-            trigger.Captured?.NodeTimeMs ?? nowMs) { Trigger = trigger.Id, Span = trigger.Span, InputTimeMs = trigger.Captured?.TimeMs ?? nowMs });
-        if (isFinal) Finish(station, module, trigger, outcome, nowMs);
-        else queue.PutBack(trigger);
+        if (outcome.Kind != CallOutcomeKind.Deferred)
+        {
+            outputs.Raise(new CallEnded(
+                outputs.Shard, station.Id, module.Name, outcome.Kind, outcome.Reason, isFinal,
+                trigger.Captured?.NodeTimeMs ?? nowMs) { Trigger = trigger.Id, Span = trigger.Span, InputTimeMs = trigger.Captured?.TimeMs ?? nowMs });
+        }
+
+        if (!isFinal)
+        {
+            queue.PutBack(trigger);
+            return;
+        }
+
+        if (outcome.IsSuccess && queue.HasFailed != false) station.Context.Calls.Modules.Succeeded(module.Name);
+        queue.HasFailed = !outcome.IsSuccess;
+        Finish(station, module, trigger, outcome, nowMs);
     }
 
     /// <summary>Lets dependent modules stop waiting for calls that are queued behind a stuck call.</summary>
@@ -185,7 +203,7 @@ internal struct StationCalls
     {
         foreach (var queue in queues.All)
         {
-            if (!queue.IsStuck || queue.WaitUntilMs > nowMs || queue.WaitUntilMs == ModuleQueue.GivenUp) continue;
+            if (!IsOverdue(station, queue, nowMs) || queue.WaitUntilMs == ModuleQueue.GivenUp) continue;
             queue.WaitUntilMs = ModuleQueue.GivenUp;
             if (station.Context.OutputOf(station.Context.Modules[queue.Name]) is not { } output) continue;
             foreach (var trigger in queue.All.ToList()) NotifyDependents(station, output, trigger, false, null, nowMs);
@@ -265,6 +283,13 @@ internal struct StationCalls
         }
     }
 
+    /// <exception cref="ShapeException">The input cannot be built.</exception>
+    public static ModuleInput InputOf(Station station, ModuleConfiguration module, Trigger trigger, long nowMs)
+    {
+        if (module.ReadsOwnOutput) trigger.Captured = Inputs.WithLastResult(station, module, trigger, nowMs);
+        return trigger.Captured!.ToModuleInput(station.Id, station.States?.Of(module.Name) ?? default);
+    }
+
     // Returns false if the input cannot be built. The call has then failed without running.
     private bool TryStart(Station station, ModuleQueue queue, Trigger trigger, long nowMs)
     {
@@ -282,8 +307,7 @@ internal struct StationCalls
         ModuleInput input;
         try
         {
-            if (module.ReadsOwnOutput) trigger.Captured = Inputs.WithLastResult(station, module, trigger, nowMs);
-            input = trigger.Captured!.ToModuleInput(station.Id, station.States?.Of(module.Name) ?? default);
+            input = InputOf(station, module, trigger, nowMs);
         }
         catch (Exception cause)
         {
@@ -296,7 +320,7 @@ internal struct StationCalls
             return false;
         }
 
-        AttemptPolicy.Begin(context.Calls, module, trigger, input, nowMs);
+        AttemptPolicy.Begin(context.Calls, station, module, trigger, input, nowMs);
         return true;
     }
 
@@ -309,7 +333,27 @@ internal struct StationCalls
     }
 
     // A call that is queued behind a stuck call may never finish.
-    private bool IsGivenUp(Trigger trigger, long nowMs) => Of(trigger.Module) is { IsStuck: true } queue && queue.WaitUntilMs <= nowMs;
+    private bool IsGivenUp(Station station, Trigger trigger, long nowMs) => IsOverdue(station, Of(trigger.Module), nowMs);
+
+    private static bool IsOverdue(Station station, ModuleQueue queue, long nowMs) =>
+        queue.IsStuck && queue.WaitUntilMs <= nowMs && !station.Context.Calls.Modules.IsSuspended(queue.Name);
+
+    // Without an outage, the calls of earlier records would have returned. So a step also waits for those of a dependency that this cause does not trigger.
+    private void AwaitDelayed(
+        Station station, ExecutionPlan plan, PlanStep step, ReadOnlySpan<(string Module, PendingBatch Batch)> pending, ref SmallList<Trigger> awaited,
+        long nowMs)
+    {
+        // A call without a batch would join that of the awaited call.
+        var hasBatch = step.Module.Batch.Kind != BatchKind.Record;
+        foreach (ref readonly var entry in pending) hasBatch |= entry.Module == step.Module.Name;
+        var pipeline = station.Context.Pipeline;
+        foreach (var topic in hasBatch ? step.Module.Topics : [])
+        {
+            if (pipeline.Topics[topic].OutputOf is not { } writer || step.Module.IsNotAwaited(topic) || !pipeline.IsLocalOutput(topic)) continue;
+            if (!station.Context.Calls.Modules.Delayed.Contains(writer) || plan.Find(writer) is not null) continue;
+            if (Of(writer).Last is { } last && !IsGivenUp(station, last, nowMs)) awaited.Add(last);
+        }
+    }
 
     // Returns null if the module is skipped, in which case its batches immediately receive no result.
     private Trigger? Fire(
@@ -461,6 +505,7 @@ internal struct StationCalls
             var reader = context.Modules[trigger.Module];
             trigger.IsRequested |= isNew && context.Pipeline.Triggers(output.Name, reader);
             Inputs.PinOutput(station, trigger, output.Name, isNew, nowMs);
+            trigger.IsInputSaved = false;
             if (trigger.Batches.Count == 0 && reader.Batch.Kind == BatchKind.Record && BatchAfter(output, finished, alone) is { } batch)
             {
                 context.Outcomes.OpenLocalBatch(reader.Name, batch, station.Id, false, nowMs);

@@ -12,6 +12,9 @@ internal struct StationEntry
     /// <summary>True if the store has the station's own row.</summary>
     public bool WasSaved { get; set; }
 
+    /// <summary>True if the station was loaded from stored rows, so it has probably had calls before.</summary>
+    public bool WasLoaded { get; set; }
+
     /// <summary>The station's index in the table of resident stations.</summary>
     public int TableIndex { get; set; }
 

@@ -75,6 +75,12 @@ internal sealed class Trigger(long id, string module)
     /// <summary>True if the last attempt waits until no other call runs on the node.</summary>
     public bool AwaitsIsolation { get; set; }
 
+    /// <inheritdoc cref="ModuleCall.IsRepeat"/>
+    public bool IsRepeat { get; set; }
+
+    /// <summary>True if the call was offered as a probe.</summary>
+    public bool WasOffered { get; set; }
+
     /// <summary>The time at which the call starts without its missing topics, in ms; null if it does not wait for topics.</summary>
     public long? IncompleteDueMs { get; set; }
 
@@ -96,6 +102,12 @@ internal sealed class Trigger(long id, string module)
     /// <c>_window</c>.
     /// </summary>
     public EventSpan? Span { get; init; }
+
+    /// <summary>The number of the call's own row, or 0 if the station's row holds the whole call.</summary>
+    public long Row { get; set; }
+
+    /// <summary>True if a checkpoint holds the call's present input and batches.</summary>
+    public bool IsInputSaved { get; set; }
 
     /// <summary>The load that the call counts towards, and the size of its input in that load.</summary>
     public TopicLoad? Load { get; set; }

@@ -33,6 +33,7 @@ internal sealed class NodeFacade(NodeHost host) : IShardAccess, IModuleAccess, I
 
     public NodeModules Modules => context.Modules;
     public ModulePool? Pool => host.Running?.Pool;
+    public SupervisedPool? Calls => host.Running?.Calls;
 
     public string StoreId => host.Connections?.Store.StoreId ?? "";
     public ClusterRegistrar? Cluster => host.Connections?.Registrar;
@@ -56,7 +57,7 @@ internal sealed class NodeFacade(NodeHost host) : IShardAccess, IModuleAccess, I
         Options.Roles.Shard ? await Modules.CheckAsync(pipelineText, prepares).ConfigureAwait(false) : [];
 
     public async Task<string?> ReloadModuleAsync(string module, string by) =>
-        Pool is { } pool ? await Modules.ReloadAsync(module, by, pool).ConfigureAwait(false) : Options.Roles.Shard
+        Calls is { } pool ? await Modules.ReloadAsync(module, by, pool).ConfigureAwait(false) : Options.Roles.Shard
             ? "the node is starting" : null;
 
     public void Leave(string by) => host.Leave(by);

@@ -60,6 +60,9 @@ internal interface IModuleAccess : INodeInfo
     /// <summary>Null during startup and on a node without the role <c>shard</c>.</summary>
     ModulePool? Pool { get; }
 
+    /// <inheritdoc cref="Pool"/>
+    SupervisedPool? Calls { get; }
+
     /// <summary>Checks whether this node can load the module code that a pipeline file names.</summary>
     /// <param name="prepares">True if the pipeline is about to be applied. The node then keeps the loaded modules for that version.</param>
     /// <returns>The modules that cannot be loaded, with the reasons.</returns>

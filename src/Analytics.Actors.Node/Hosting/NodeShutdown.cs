@@ -27,12 +27,13 @@ internal static class NodeShutdown
             if (!running.Outputs.Flush(deadline.Until(0.9)) && running.Outputs.InFlightCount is > 0 and var unsent)
                 unfinished.Add($"{unsent} records were not acknowledged and will be sent again");
             running.Executors.Dispose();
+            running.Calls?.ReportLostCalls();
         }
 
         if (await deadline.WithinAsync(0.95, running?.Sources?.Hub.DisposeAsync().AsTask(), connections.Brokers.DisposeAsync().AsTask())
             .ConfigureAwait(false))
         {
-            running?.Pool?.Dispose();
+            running?.Calls?.Dispose();
             await context.Modules.DisposeAsync().ConfigureAwait(false);
             connections.Lookup.Dispose();
         }

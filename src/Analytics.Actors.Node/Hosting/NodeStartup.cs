@@ -12,6 +12,7 @@ using Analytics.Actors.Node.History.Feed;
 using Analytics.Actors.Node.Hosting.Administration;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Node.Hosting.Consuming;
+using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Hosting.Producing;
 using Analytics.Actors.Node.Hosting.Reconfiguration;
@@ -56,15 +57,14 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
             initial = initial with { ConfigurationVersion = await steps.UpgradeAsync(initial, connections.Lookup, context.KafkaLog).ConfigureAwait(false) };
         var settings = new CurrentSettings(initial);
         var outputs = CreateOutputs(settings);
-        ModulePool? pool = null;
+        SupervisedPool? pool = null;
         try
         {
             // The Kafka client looks up an unknown topic only once per second, which would delay the first results.
             await Task.Run(outputs.Prepare, CancellationToken.None).ConfigureAwait(false);
             if (options.Roles.Shard)
             {
-                pool = new ModulePool(context.Modules.Use(pipeline), options.Pools, message => router.Post(message), context.Observer.CallFinished,
-                    areShardsIdle: router.ExecutorCount > 1 ? () => router.IsIdle : null);
+                pool = CreatePool(pipeline);
                 RequireCodeForResharding(pipeline);
             }
 
@@ -89,7 +89,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         }
     }
 
-    private RunningNode Assemble(CurrentSettings settings, IOutputChannels outputs, ModulePool? pool, SourceReaders? sources)
+    private RunningNode Assemble(CurrentSettings settings, IOutputChannels outputs, SupervisedPool? pool, SourceReaders? sources)
     {
         var updater = new SettingsUpdater(context, settings, outputs, pool, sources?.Opener, TopicsToRead);
         var watcher = new ConfigurationWatcher(settings.Value, versions, dependencies.Store, router, updater, context.Observer);
@@ -105,7 +105,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
             Watchdog = new LoopWatchdog(
                 [.. executors.Loops.Select(loop => (Func<LoopSample?>)loop.Observe)], context.Observer.Warn, dependencies.WatchdogTime),
             Outputs = outputs,
-            Pool = pool,
+            Calls = pool,
             Sources = sources,
             Progress = sources is null ? ReadProgress.None : new ReadProgress(router, sources.Hub.Consumers, sources.Opener, () => settings.Value),
             ConfigurationWatcher = watcher,
@@ -127,6 +127,18 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         node.ConfigurationWatcher.Start();
         if (!dependencies.AlignsShards) connections.Membership.Extend(node.History);
         return node;
+    }
+
+    private SupervisedPool CreatePool(PipelineConfiguration pipeline)
+    {
+        var log = new SuspensionLog(context.Logger, context.Observer, () => context.Pipeline);
+        var pool = new SupervisedPool(
+            options.NodeId,
+            report => new ModulePool(context.Modules.Use(pipeline), options.Pools, report, context.Observer.CallFinished,
+                areShardsIdle: router.ExecutorCount > 1 ? () => router.IsIdle : null),
+            message => router.Post(message), log.Add, TimeProvider.System);
+        context.Observer.Metrics.Modules.Read = () => context.Modules.Read(pool.Outages);
+        return pool;
     }
 
     private NodeHistory CreateHistory()

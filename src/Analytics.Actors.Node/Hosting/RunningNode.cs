@@ -26,7 +26,9 @@ internal sealed class RunningNode(CurrentSettings settings, NodeObserver observe
     public required ShardExecutors Executors { get; init; }
     public required LoopWatchdog Watchdog { get; init; }
     public required IOutputChannels Outputs { get; init; }
-    public required ModulePool? Pool { get; init; }
+    public required SupervisedPool? Calls { get; init; }
+
+    public ModulePool? Pool => Calls?.Pool;
     public required SourceReaders? Sources { get; init; }
     public required ReadProgress Progress { get; init; }
     public required ConfigurationWatcher ConfigurationWatcher { get; init; }

@@ -96,7 +96,8 @@ internal static class NodeApi
         var scores = await AskAsync(node, shards => shards.SelectManyAsync(shard => shard.Scores.Modules));
         return WorkViews.Modules(
             node, open.AggregateBy(count => count.Key, 0, (sum, count) => sum + count.Value).ToDictionary(StringComparer.Ordinal),
-            scores.ToLookup(module => module.Key, module => module.Value, StringComparer.Ordinal));
+            scores.ToLookup(module => module.Key, module => module.Value, StringComparer.Ordinal),
+            await AskAsync(node, shards => OutageView.ReadAsync(node, shards)));
     }
 
     private static async Task<IReadOnlyList<ShardOwnerRow>> OwnersAsync(IShardAccess node, IClusterAccess cluster) =>

@@ -50,4 +50,14 @@ internal static partial class ModuleLogEvents
         "ModuleNotDeclared: Module {Module} is registered but not declared in the pipeline, so it is never called.",
         EventName = "ModuleNotDeclared")]
     public static partial void ModuleNotDeclared(this ILogger logger, string module);
+
+    [LoggerMessage(303, LogLevel.Error,
+        "ModuleSuspended: Module {Module} is suspended, and its calls wait. Last error: {Error}", EventName = "ModuleSuspended")]
+    public static partial void ModuleSuspended(this ILogger logger, string module, string error);
+
+    [LoggerMessage(304, LogLevel.Information, "ModuleResumed: Module {Module} runs again after {Seconds} s. {Cause}", EventName = "ModuleResumed")]
+    public static partial void ModuleResumed(this ILogger logger, string module, long seconds, string cause);
+
+    [LoggerMessage(305, LogLevel.Error, "CallsLost: Module {Module}: {Text}", EventName = "CallsLost")]
+    public static partial void CallsLost(this ILogger logger, string module, string text);
 }

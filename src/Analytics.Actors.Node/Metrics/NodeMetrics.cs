@@ -135,6 +135,7 @@ internal sealed class NodeMetrics : IDisposable
         History = new HistoryMetrics(meter);
         Notifications = new NotificationMetrics(meter);
         Executors = new ExecutorMetrics(meter);
+        Modules = new ModuleMetrics(meter);
         RelayMetrics.Register(meter);
 
         checkpointSeconds = Seconds("data_analysis_checkpoint_seconds", "Duration of each checkpoint commit in seconds.");
@@ -168,6 +169,8 @@ internal sealed class NodeMetrics : IDisposable
     public NotificationMetrics Notifications { get; }
 
     public ExecutorMetrics Executors { get; }
+
+    public ModuleMetrics Modules { get; }
 
     // The following totals since process start serve the API views. They are not read atomically. Each dictionary is a snapshot, so read the property once
     // for repeated lookups.

@@ -278,7 +278,7 @@ internal sealed class ModuleLoader(
 }
 
 /// <summary>A placeholder for a module that could not be loaded. Every call fails with the reason.</summary>
-internal sealed class MissingModule(string name, string reason) : SynchronousModule
+internal sealed class MissingModule(string name, string reason) : SynchronousModule, IUnloadableModule
 {
     public override string Name => name;
     public string Reason => reason;

@@ -103,17 +103,26 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
             foreach (var (_, calls, groups) in queues)
             {
                 groups.Drop(unwanted);
-                for (var count = calls.Count; count > 0; count--)
-                {
-                    var call = calls.Dequeue();
-                    if (unwanted(call.Call)) waiting--;
-                    else calls.Enqueue(call);
-                }
+                RemoveQueued(calls, unwanted, reports: false);
             }
 
             foreach (var (call, cancellation) in running)
             {
                 if (call.Drop(unwanted)) Cancel(cancellation);
+            }
+
+            WakeForGroups();
+        }
+    }
+
+    public void Withdraw(Predicate<ModuleCall> matches)
+    {
+        lock (gate)
+        {
+            foreach (var (_, calls, groups) in queues)
+            {
+                groups.Withdraw(matches);
+                RemoveQueued(calls, matches, reports: true);
             }
 
             WakeForGroups();
@@ -140,6 +149,22 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
         return (queues[^1].Calls, queues[^1].Groups);
     }
 
+    private void RemoveQueued(Queue<(ModuleCall Call, Action<ModuleCall, CallReport> OnReport)> calls, Predicate<ModuleCall> matches, bool reports)
+    {
+        for (var count = calls.Count; count > 0; count--)
+        {
+            var (call, onReport) = calls.Dequeue();
+            if (!matches(call))
+            {
+                calls.Enqueue((call, onReport));
+                continue;
+            }
+
+            waiting--;
+            if (reports) onReport(call, new CallReport(CallOutcome.Deferred, TimeSpan.Zero, IsReleased: true));
+        }
+    }
+
     // Cancels on another thread, because the module's callbacks may block or throw. The source is never disposed: it has no timer, and the
     // module may keep its token after the call.
     private static void Cancel(CancellationTokenSource cancellation) => _ = cancellation.CancelAsync();
@@ -148,7 +173,7 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
     {
         try
         {
-            if (codeOf(call.Call.Module.Name) is not { } module) return CallOutcome.WithoutCodeFor(call.Call);
+            if (call.Code is not { } module) return CallOutcome.WithoutCodeFor(call.Call);
             // The thread has no activity of its own, and this one applies only until the method returns.
             if (call.Trace() is { } activity) Activity.Current = activity;
             var result = module.CallAsync(call.Call.Input, cancellation);
@@ -157,7 +182,7 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
         }
         catch (Exception failure)
         {
-            return ModuleErrors.Outcome(failure);
+            return ModuleErrors.Outcome(failure) with { IsUnloadable = call.Code is IUnloadableModule };
         }
     }
 
@@ -168,13 +193,13 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
         try
         {
             if (call.Trace() is { } activity) Activity.Current = activity;
-            var returned = VectorizedCode.CallAsync(codeOf(call.Call.Module.Name), group.Inputs(), cancellation);
+            var returned = VectorizedCode.CallAsync(call.Code, group.Inputs(), cancellation);
             CrashPoint.Reached(CrashPoint.ModuleRunning);
             outcomes = await returned.ConfigureAwait(false);
         }
         catch (Exception failure)
         {
-            error = ModuleErrors.Outcome(failure);
+            error = ModuleErrors.Outcome(failure) with { IsUnloadable = call.Code is IUnloadableModule };
         }
 
         lock (gate)
@@ -281,6 +306,7 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
                     if (TakeNext() is { } taken)
                     {
                         call = taken;
+                        call.Code = codeOf(call.Call.Module.Name);
                         call.Begin(time);
                         running.Add(call, cancellation);
                         break;
@@ -308,7 +334,8 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
         }
     }
 
-    private int BlockedIn(string module) => blocked.Count(call => call.Call.Module.Name == module);
+    // The calls of replaced code must not keep the new code from running.
+    private int BlockedIn(string module) => blocked.Count(call => call.Call.Module.Name == module && ModuleInstances.AreSame(call.Code, codeOf(module)));
 
     private ScheduledCall? TakeNext()
     {

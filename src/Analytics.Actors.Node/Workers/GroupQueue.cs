@@ -71,6 +71,13 @@ internal sealed class GroupQueue
         foreach (var calls in parts.Select(part => part.Calls).Concat(held)) calls.RemoveAll(call => unwanted(call.Call));
     }
 
+    /// <inheritdoc cref="ICallExecutor.Withdraw"/>
+    public void Withdraw(Predicate<ModuleCall> matches)
+    {
+        foreach (var call in Waiting.Where(call => matches(call.Call))) call.End(CallOutcome.Deferred, TimeSpan.Zero);
+        Drop(matches);
+    }
+
     /// <summary>Fails every waiting call without running it.</summary>
     public void FailAll(in CallOutcome outcome)
     {

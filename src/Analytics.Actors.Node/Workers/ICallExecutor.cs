@@ -15,6 +15,9 @@ internal interface ICallExecutor
     /// <summary>Drops the matching queued calls and cancels the matching running calls.</summary>
     void Drop(Predicate<ModuleCall> unwanted);
 
+    /// <summary>Ends the matching queued calls with <see cref="CallOutcome.Deferred"/>.</summary>
+    void Withdraw(Predicate<ModuleCall> matches);
+
     /// <summary>The calls whose code is running, including calls that have timed out.</summary>
     IReadOnlyList<ScheduledCall> Running { get; }
 

@@ -23,6 +23,8 @@ internal sealed record PythonCode(string Interpreter, string Folder, string? Set
 /// <summary>A Python module. Its calls run in dedicated worker processes.</summary>
 internal sealed class PythonModule : IExecutorModule, IAsyncDisposable
 {
+    private const string Replaced = "the module was reloaded before the call started. Repeat the call";
+
     private readonly ModuleConfiguration module;
 
     public PythonModule(ModuleConfiguration module, PythonCode code, WorkerLimits limits, WorkerLog log, TimeProvider time)
@@ -48,8 +50,8 @@ internal sealed class PythonModule : IExecutorModule, IAsyncDisposable
         Workers.Enqueue([call], (_, report) =>
         {
             if (report.Outcome is not { } outcome) return;
-            if (outcome.Kind is CallOutcomeKind.Error or CallOutcomeKind.Timeout) result.TrySetException(new ModuleCallException(outcome.Reason));
-            else result.TrySetResult(ResultOf(outcome));
+            if (outcome.IsSuccess) result.TrySetResult(ResultOf(outcome));
+            else result.TrySetException(new ModuleCallException(outcome.Kind == CallOutcomeKind.Deferred ? Replaced : outcome.Reason));
         });
         return new ValueTask<ModuleResult>(WaitForResultAsync());
 

@@ -31,6 +31,9 @@ internal class ScheduledCall(ModuleCall moduleCall, Action<ModuleCall, CallRepor
     /// <summary>The calls that status and metrics count for this call. A group that has timed out counts once, because its calls may run elsewhere.</summary>
     public IEnumerable<ScheduledCall> Counted => Group is null || IsTimedOut ? [this] : Group.Calls;
 
+    /// <summary>The code that runs the call on a thread.</summary>
+    public IModule? Code { get; set; }
+
     /// <summary>True if the outcome is no longer needed.</summary>
     public bool IsDropped { get; private set; }
 
@@ -81,6 +84,22 @@ internal class ScheduledCall(ModuleCall moduleCall, Action<ModuleCall, CallRepor
     public void End(in CallOutcome outcome, TimeSpan ran)
     {
         onReport(moduleCall, IsTimedOut ? new CallReport(null, ran, true) : Timed(outcome, ran, true));
+    }
+
+    /// <summary>Removes the matching calls from a queue, and ends them with <see cref="CallOutcome.Deferred"/>.</summary>
+    public static void Withdraw<T>(LinkedList<T> queue, Predicate<T> matches) where T : ScheduledCall
+    {
+        for (var node = queue.First; node is not null;)
+        {
+            var (call, next) = (node.Value, node.Next);
+            if (matches(call))
+            {
+                queue.Remove(node);
+                call.End(CallOutcome.Deferred, TimeSpan.Zero);
+            }
+
+            node = next;
+        }
     }
 
     // The duration is capped at the call timeout, so that a suspended process does not count as busy for longer.

@@ -2,29 +2,6 @@ using Analytics.Actors.Core.Modules;
 
 namespace Analytics.Actors.Node.Workers;
 
-/// <summary>The limits of a module's worker processes: their number, concurrency and memory.</summary>
-/// <param name="Threads">The number of concurrent calls per process.</param>
-/// <param name="MemoryBytes">The memory usage above which a process is replaced. If null, processes are replaced only when the machine is
-/// low on memory.</param>
-internal sealed record WorkerLimits(int Processes, int Threads, long? MemoryBytes = null)
-{
-    /// <summary>Set if the process runs under an interactive debugger. It then has no limits on time and memory.</summary>
-    public WorkerTerminal? Terminal { get; init; }
-}
-
-/// <summary>The file descriptors with which a debugger reads and writes. The worker process must be able to inherit them.</summary>
-internal sealed record WorkerTerminal(int Input, int Output);
-
-/// <summary>The status of a module's worker processes.</summary>
-/// <param name="Failure">The reason why no worker can run, or null if workers can run.</param>
-/// <param name="Version">The version that the newest process has loaded.</param>
-/// <param name="Notes">Recent worker events that may interest an operator.</param>
-internal sealed record WorkerStatus(IReadOnlyList<int> Processes, string? Failure, string? Version, IReadOnlyList<string> Notes)
-{
-    /// <summary>The versions of the running processes. There are several if a process started after a data file was replaced.</summary>
-    public IReadOnlyList<string> Versions { get; init; } = [];
-}
-
 /// <summary>
 /// Manages the worker processes of one module. It queues calls, dispatches them to processes, and starts and replaces the processes.
 /// Modules never share a process, so a faulty module cannot affect another.
@@ -93,6 +70,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
     private int deaths;
     private long pausedAt;
     private bool isTimerRunning;
+    private bool isProbed;
     private bool isRetired;
     private bool isClosed;
 
@@ -144,6 +122,12 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         get { lock (gate) return code; }
     }
 
+    /// <summary>The memory usage of all processes.</summary>
+    public long MemoryBytes
+    {
+        get { lock (gate) return slots.Where(slot => slot.IsReady).Sum(slot => slot.Worker.MemoryBytes); }
+    }
+
     private int Backlog => waiting.Count + suspects.Count + (groups?.ReadyGroups ?? 0);
 
     private bool HasReadyProcess => slots.Exists(slot => slot.IsReady);
@@ -189,6 +173,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
             if (isClosed) return;
             foreach (var call in ready)
             {
+                isProbed |= call.IsProbe && slots.Count == 0;
                 if (groups is null) waiting.AddLast(new WorkerCall(call, onReport));
                 else groups.Add(call, onReport);
             }
@@ -224,7 +209,16 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         }
     }
 
-    /// <summary>Stops the processes after the existing calls have completed. No more calls will arrive.</summary>
+    public void Withdraw(Predicate<ModuleCall> matches)
+    {
+        lock (gate)
+        {
+            groups?.Withdraw(matches);
+            ScheduledCall.Withdraw(waiting, call => call.Group is null && matches(call.Call));
+        }
+    }
+
+    /// <summary>Stops the processes after their running calls. All other calls end with <see cref="CallOutcome.Deferred"/>, and no process starts.</summary>
     public void Retire()
     {
         lock (gate)
@@ -431,6 +425,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
     private void Dispatch()
     {
         if (isClosed) return;
+        if (isRetired) EndQueued(CallOutcome.Deferred);
         while (suspects.Count > 0 && slots.Find(slot => IsOpen(slot) && slot.Calls.Count == 0) is { } empty)
         {
             Send(empty, suspects.Dequeue());
@@ -506,21 +501,26 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         }
 
         if (staying >= limits.Processes) return;
-        if (failure is { } reason && Since(pausedAt) < Pause)
+        // Probes have pauses of their own.
+        if (failure is { } reason && Since(pausedAt) < Pause && !isProbed)
         {
-            if (slots.Count > 0) return;
-            // Fail the queued calls with the reason instead of letting them wait.
-            foreach (var call in suspects.Concat(waiting)) Fail(call, reason);
-            suspects.Clear();
-            waiting.Clear();
-            groups?.FailAll(new CallOutcome(CallOutcomeKind.Error, default, reason));
+            if (slots.Count == 0) EndQueued(new CallOutcome(CallOutcomeKind.Error, default, reason) { IsUnloadable = isLoadFailure });
         }
         else if (slots.Count == 0 || suspects.Count > 0 || Since(behindSince ??= time.GetTimestamp()) >= GrowAfter) Begin();
     }
 
+    private void EndQueued(in CallOutcome outcome)
+    {
+        foreach (var call in suspects.Concat(waiting)) call.End(outcome, TimeSpan.Zero);
+        suspects.Clear();
+        waiting.Clear();
+        groups?.FailAll(outcome);
+    }
+
     private void Begin()
     {
-        if (isClosed) return;
+        if (isClosed || isRetired) return;
+        isProbed = false;
         var slot = new Slot(time.GetTimestamp());
         slots.Add(slot);
         slot.Worker = start(this);

@@ -43,6 +43,8 @@ partial class MemoryCheckpointStore
         }
     }
 
+    public ValueTask<bool> AllowsCallRowsAsync(CancellationToken cancellation) => ValueTask.FromResult(true);
+
     public ValueTask<IReadOnlyList<ShardOwnerRow>> ReadOwnersAsync(CancellationToken cancellation)
     {
         cancellation.ThrowIfCancellationRequested();

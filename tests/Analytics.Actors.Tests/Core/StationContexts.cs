@@ -23,10 +23,11 @@ internal static class StationContexts
         var calls = new CallRegister(outputs);
         var cursors = new PartitionCursors(settings, outputs, 0);
         var handlers = new BatchHandlers(settings, outputs, calls);
+        var holds = new DeadlineHolds(outputs.Shard, 1);
         var batches = new BatchRegister(
-            settings, outputs, handlers, new DedupOffsets(), new TopicPartition(settings.BatchTopic, 0), new StoredPositions(), cursors.IsAhead);
+            settings, outputs, handlers, new DedupOffsets(), new TopicPartition(settings.BatchTopic, 0), new StoredPositions(), cursors.IsAhead, holds);
         var windowContexts = new WindowContexts(pipeline.TimeZone, long.MaxValue, topic => pipeline.Plans.Of(topic.Name), pipeline.Spans);
-        var backlog = new ShardBacklog(settings, outputs, calls, handlers);
+        var backlog = new ShardBacklog(settings, outputs, calls, handlers, holds);
         var progress = new ShardProgress(settings, outputs.Shard, outputs.Clocks, cursors, [], 0);
         var idleClocks = new IdleClocks(settings, progress, outputs.Clocks, cursors, backlog, []);
         return new StationContext(

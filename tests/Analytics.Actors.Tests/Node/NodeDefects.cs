@@ -60,7 +60,7 @@ public class NodeDefects
             return ModuleResult.FromJson("{}"u8.ToArray());
         });
         using var pool = new ModulePool(new Dictionary<string, IModule> { ["m"] = module }, new Dictionary<string, int> { ["default"] = 1 },
-            message => messages.Add(message), time: clock);
+            Workers.PoolMessages.To(message => messages.Add(message)), time: clock);
         var configuration = PipelineFiles.Valid(OneModule("\"callTimeout\": \"2s\"")).Modules["m"];
         for (var station = 0; station < 40; station++) pool.Begin([Call(configuration, station)]);
         foreach (var station in (string[])["S0", "S1"])

@@ -257,7 +257,7 @@ public sealed class PostgreSqlAdministrationTests(PostgreSqlServer server) : Sto
         string[] undone =
         [
             "shard DROP COLUMN rules", "source DROP COLUMN topic_id", "outbox DROP COLUMN earlier, DROP COLUMN earlier_count",
-            "outbox RENAME COLUMN last_sequence TO sequence", "shard DROP COLUMN log_epoch, DROP COLUMN patch_epoch",
+            "outbox RENAME COLUMN last_sequence TO sequence", "shard DROP COLUMN log_epoch, DROP COLUMN patch_epoch, DROP COLUMN call_epoch",
         ];
         foreach (var change in undone) server.Execute($"ALTER TABLE {Schema}.{change}");
         (await OpenAsync()).Identity.ShouldBe(before);

@@ -181,6 +181,6 @@ internal sealed class GroupIntake(GroupClock clock, ShardStations stations, Stat
     private bool AwaitsOnlyTopics(Station station, string name)
     {
         if (!context.Modules.TryGetValue(name, out var module) || context.ClockOf(module) != clock) return false;
-        return !station.Calls.Of(name).IsBusy && !Results.IsBusy(station);
+        return !station.Calls.Of(name).IsBusy && !Results.IsBusy(station) && !context.Calls.Modules.Delayed.Contains(name);
     }
 }

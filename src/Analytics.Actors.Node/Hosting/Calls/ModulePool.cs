@@ -1,5 +1,4 @@
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Workers;
 
@@ -18,7 +17,7 @@ internal sealed class ModulePool : IDisposable
     private readonly Lock gate = new();
     private readonly Dictionary<string, CallThreads> pools = new(StringComparer.Ordinal);
     private readonly IReadOnlyDictionary<string, int> limits;
-    private readonly Action<NodeMessage> report;
+    private readonly Action<ModuleCall, CallReport> report;
     private readonly Action<string, TimeSpan, CallOutcomeKind>? finished;
     private readonly TimeProvider time;
     private readonly Action<ModuleCall, CallReport> onCompleted;
@@ -33,7 +32,7 @@ internal sealed class ModulePool : IDisposable
     /// <param name="areShardsIdle">Set if the node has several shard executors. Returns true if none of them has work.</param>
     public ModulePool(
         IReadOnlyDictionary<string, IModule> modules, IReadOnlyDictionary<string, int> limits,
-        Action<NodeMessage> report, Action<string, TimeSpan, CallOutcomeKind>? finished = null, TimeProvider? time = null,
+        Action<ModuleCall, CallReport> report, Action<string, TimeSpan, CallOutcomeKind>? finished = null, TimeProvider? time = null,
         Func<bool>? areShardsIdle = null)
     {
         this.modules = modules;
@@ -46,15 +45,17 @@ internal sealed class ModulePool : IDisposable
         executors = [.. ExecutorsOf(modules)];
     }
 
-    /// <summary>Replaces the modules for all calls that start afterwards.</summary>
-    public void Use(IReadOnlyDictionary<string, IModule> others)
+    /// <summary>Replaces the modules for all calls that start afterwards. Returns the names of those whose code has changed.</summary>
+    public IReadOnlyList<string> Use(IReadOnlyDictionary<string, IModule> others)
     {
         gatherer?.Flush();
         lock (gate)
         {
+            List<string> replaced = [.. modules.Keys.Where(name => others.TryGetValue(name, out var code) && !ModuleInstances.AreSame(code, modules[name]))];
             modules = others;
-            // Calls of replaced modules continue on their existing executors.
+            // The running calls of replaced modules continue on their existing executors.
             executors = [.. executors.Where(executor => executor.Running.Count + executor.Waiting.Count > 0).Union(ExecutorsOf(others)).Union(pools.Values)];
+            return replaced;
         }
     }
 
@@ -122,6 +123,13 @@ internal sealed class ModulePool : IDisposable
         foreach (var executor in Executors()) executor.Drop(isOfShard);
     }
 
+    /// <inheritdoc cref="ICallExecutor.Withdraw"/>
+    public void Withdraw(Predicate<ModuleCall> matches)
+    {
+        gatherer?.Flush();
+        foreach (var executor in Executors()) executor.Withdraw(matches);
+    }
+
     /// <summary>Stops the thread pools. Worker processes stop when their modules are disposed.</summary>
     public void Dispose()
     {
@@ -158,13 +166,7 @@ internal sealed class ModulePool : IDisposable
 
     private void OnCompleted(ModuleCall call, CallReport callReport)
     {
-        if (callReport.Outcome is not { } outcome)
-        {
-            report(new CallReleased(call.Id));
-            return;
-        }
-
-        finished?.Invoke(call.Module.Name, callReport.Took, outcome.Kind);
-        report(new CallReturned(call.Id, outcome, callReport.IsReleased));
+        if (callReport.Outcome is { Kind: not CallOutcomeKind.Deferred } outcome) finished?.Invoke(call.Module.Name, callReport.Took, outcome.Kind);
+        report(call, callReport);
     }
 }

@@ -1,6 +1,8 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Suspensions;
 using Analytics.Actors.Node.LogEvents;
+using Analytics.Actors.Node.Metrics;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Workers;
 using Microsoft.Extensions.Logging;
@@ -28,6 +30,13 @@ internal sealed class NodeModules(ModuleLoader loader, NodeDependencies dependen
             .Select(code => ModuleVersions.NewestOf(all.GetValueOrDefault(code!.Name))).ToList();
         return versions.Count == 0 || versions.Contains(null) ? null : string.Join('+', versions);
     }
+
+    public IEnumerable<ModuleReading> Read(IReadOnlyList<ModuleOutage> outages) =>
+        from module in pipeline?.Modules.Values.Concat(pipeline.Handlers) ?? []
+        where module.Enabled
+        let workers = (all.GetValueOrDefault(module.Name) as PythonModule)?.Workers
+        let outage = outages.FirstOrDefault(one => one.Module == module.Name)
+        select new ModuleReading(module.Name, outage, workers is null ? null : () => workers.MemoryBytes);
 
     /// <summary>Returns the enabled modules that declare no code and are not installed on the node. They produce no results.</summary>
     public IReadOnlyList<string> WithoutCode(PipelineConfiguration of) =>
@@ -65,12 +74,12 @@ internal sealed class NodeModules(ModuleLoader loader, NodeDependencies dependen
 
     /// <summary>Reloads a module's code from its file. Calls that start afterwards use the new code.</summary>
     /// <returns>The reason for a failure, or null on success.</returns>
-    public async Task<string?> ReloadAsync(string module, string by, ModulePool pool)
+    public async Task<string?> ReloadAsync(string module, string by, SupervisedPool pool)
     {
         var problem = await loader.ReloadAsync(module).ConfigureAwait(false);
         logger.ModuleReloaded(module, by, problem is null ? "" : $" The reload failed, and the module is unchanged: {problem}");
         // Use the most recently activated pipeline, because a configuration change may be in progress.
-        if (problem is null) pool.Use(Use(pipeline!));
+        if (problem is null) pool.Use(() => Use(pipeline!));
         return problem;
     }
 

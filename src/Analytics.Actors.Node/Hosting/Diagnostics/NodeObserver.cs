@@ -346,6 +346,13 @@ internal sealed class NodeObserver : IDisposable
         ReportEvent("fenced", shard, null, $"epoch {epoch}");
     }
 
+    /// <summary>Adds an event of a module's outage to the cluster's event log.</summary>
+    public void ModuleEvent(string kind, TimeSpan? took, string text, bool isProblem)
+    {
+        if (isProblem) AddProblem("outage", "", text);
+        ReportEvent(kind, null, took, text);
+    }
+
     private void ReportEvent(string kind, ShardId? shard, TimeSpan? took, string detail) =>
         ClusterListener?.Invoke(
             new ClusterEvent(kind, node, shard, took is { } elapsed ? (long)elapsed.TotalMilliseconds : null, "", detail));

@@ -7,6 +7,7 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Core.Shards.Outages;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Node.Hosting.Consuming;
 using Analytics.Actors.Node.Hosting.Diagnostics;
@@ -22,7 +23,7 @@ namespace Analytics.Actors.Node.Hosting.Loop;
 /// <param name="Sources">Null on a node without the role <c>shard</c>, whose loop only responds to queries.</param>
 /// <param name="Pool">Null on a node without the role <c>shard</c>.</param>
 internal sealed record EffectTargets(
-    ICheckpointStore Store, IOutputChannels Outputs, SourceHub? Sources, ModulePool? Pool, IsolationHub Isolation, ClusterMembership Cluster,
+    ICheckpointStore Store, IOutputChannels Outputs, SourceHub? Sources, SupervisedPool? Pool, IsolationHub Isolation, ClusterMembership Cluster,
     ConfigurationWatcher Configurations);
 
 /// <summary>
@@ -44,7 +45,7 @@ internal sealed class NodeLoop
     private readonly ICheckpointStore store;
     private readonly IOutputChannels outputs;
     private readonly SourceHub? sources;
-    private readonly ModulePool? pool;
+    private readonly SupervisedPool? pool;
     private readonly IsolationHub isolation;
     private readonly ClusterMembership cluster;
     private readonly ConfigurationWatcher configurations;
@@ -197,7 +198,7 @@ internal sealed class NodeLoop
                 priority.TurnEnded(outcomeWait is not null, batch.Count == 0, core.PendingCalls, NowMs);
                 Settle(mayCommit: !priority.IsInBurst);
                 mailbox.EndTurn();
-                pool?.ShardsIdle();
+                pool?.Pool.ShardsIdle();
                 Volatile.Write(ref busyTicks, busyTicks + Stopwatch.GetTimestamp() - woken);
             }
 
@@ -292,6 +293,7 @@ internal sealed class NodeLoop
             case ReleaseShard release: Release(release); break;
             case StationCommandEnded ended: router.CompleteCommand(ended.Number, ended.Outcome); break;
             case IsolationEffect coordinated: isolation.Execute(number, coordinated); break;
+            case SupervisorEffect supervised: pool?.Execute(supervised); break;
             case ReadConfiguration: configurations.Refresh(); break;
             case ShardFenced fenced: moves.Fenced(fenced); break;
             case Warn warn: observer.Warn(warn.Text); break;

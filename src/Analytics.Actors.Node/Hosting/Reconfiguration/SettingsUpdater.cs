@@ -18,14 +18,14 @@ internal sealed class CurrentSettings(ShardSettings initial)
 /// <summary>Updates the shard settings and the components that depend on them when the configuration or the output topics change.</summary>
 /// <param name="topicsToRead">Lists the source topics of a pipeline.</param>
 internal sealed class SettingsUpdater(
-    NodeContext context, CurrentSettings settings, IOutputChannels outputs, ModulePool? pool, SourceOpener? opener,
+    NodeContext context, CurrentSettings settings, IOutputChannels outputs, SupervisedPool? pool, SourceOpener? opener,
     Func<PipelineConfiguration, IReadOnlyList<SourceTopic>> topicsToRead)
 {
     /// <summary>Switches to another configuration version. Its output topics are created and looked up before anything is written to them.</summary>
     public async Task<ShardSettings> ApplyAsync(long version, PipelineConfiguration pipeline, CancellationToken cancellation)
     {
         var found = await context.OutputTopics.PrepareAsync(pipeline, settings.Value.PartitionCounts, isRefresh: false, cancellation).ConfigureAwait(false);
-        pool?.Use(context.Modules.Use(pipeline));
+        pool?.Use(() => context.Modules.Use(pipeline));
         context.UsePipeline(pipeline);
         settings.Value = Merge(found) with { Pipeline = pipeline, ConfigurationVersion = version };
         opener?.Use(settings.Value, topicsToRead(pipeline));

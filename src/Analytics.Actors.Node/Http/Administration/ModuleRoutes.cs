@@ -9,23 +9,40 @@ using Microsoft.AspNetCore.Routing;
 
 namespace Analytics.Actors.Node.Http.Administration;
 
-/// <summary>The route that makes every node reload a module's code from its files.</summary>
+/// <summary>The routes that make every node reload a module's code from its files, or give up its suspension.</summary>
 internal sealed class ModuleRoutes(IModuleAccess node, NodePeers peers)
 {
-    private const string Path = "/api/v1/modules/reload";
+    private const string Root = "/api/v1/modules";
 
-    public void Map(IEndpointRouteBuilder routes) => routes.MapPost(Path, (HttpRequest request) => ReloadAsync(request)).Needs(Right.Admin);
-
-    private async Task<IResult> ReloadAsync(HttpRequest request)
+    public void Map(IEndpointRouteBuilder routes)
     {
-        var (module, by) = await CommandBody.ReadAsync(request, "module");
+        routes.MapPost($"{Root}/reload", (HttpRequest request) => RunOnAllAsync(request, $"{Root}/reload", ReloadAsync)).Needs(Right.Admin);
+        routes.MapPost($"{Root}/skip", (HttpRequest request) => RunOnAllAsync(request, $"{Root}/skip", SkipAsync)).Needs(Right.Admin);
+    }
+
+    private async Task<JsonObject> ReloadAsync(string module, string by)
+    {
         _ = NodeApi.ModuleOf(node, module, StatusCodes.Status404NotFound);
         var problem = await node.ReloadModuleAsync(module, by);
-        List<JsonNode> done = [new JsonObject { ["node"] = node.Options.NodeId, ["problem"] = problem, ["version"] = node.Modules.VersionOf(module) }];
+        return new JsonObject { ["node"] = node.Options.NodeId, ["problem"] = problem, ["version"] = node.Modules.VersionOf(module) };
+    }
+
+    // The name of a module also stands for its batch handler.
+    private Task<JsonObject> SkipAsync(string name, string by)
+    {
+        var module = node.Pipeline.Handlers.FirstOrDefault(handler => handler.Name == name) ?? NodeApi.ModuleOf(node, name, StatusCodes.Status404NotFound);
+        var suspended = new[] { module, module.Handler }.Where(code => code is not null && node.Calls?.Skip(code.Name) == true).ToList();
+        return Task.FromResult(new JsonObject { ["node"] = node.Options.NodeId, ["problem"] = null, ["was_suspended"] = suspended.Count > 0 });
+    }
+
+    private async Task<IResult> RunOnAllAsync(HttpRequest request, string path, Func<string, string, Task<JsonObject>> runHere)
+    {
+        var (module, by) = await CommandBody.ReadAsync(request, "module");
+        List<JsonNode> done = [await runHere(module, by)];
         if (!ClusterRoutes.IsForNode(request))
         {
             var body = new JsonObject { ["module"] = module, ["by"] = by };
-            done.AddRange(await Task.WhenAll(peers.Running.Select(other => ReloadOnAsync(other.Node, body))));
+            done.AddRange(await Task.WhenAll(peers.Running.Select(other => RunOnAsync(other.Node, path, body))));
         }
 
         return JsonResponses.Json(new JsonObject
@@ -36,8 +53,8 @@ internal sealed class ModuleRoutes(IModuleAccess node, NodePeers peers)
         });
     }
 
-    private async Task<JsonNode> ReloadOnAsync(string other, JsonObject body) =>
-        await peers.SendAsync(other, HttpMethod.Post, Path, body, NodePeers.LoadLimit, CancellationToken.None)
+    private async Task<JsonNode> RunOnAsync(string other, string path, JsonObject body) =>
+        await peers.SendAsync(other, HttpMethod.Post, path, body, NodePeers.LoadLimit, CancellationToken.None)
             is { Status: StatusCodes.Status200OK } response
             ? response.Body["nodes"]![0]!.DeepClone()
             : new JsonObject { ["node"] = other, ["problem"] = "the node is not responding" };

@@ -23,11 +23,15 @@ export async function module([name]) {
     title: name,
     content: [
       h("div", { class: "head" }, h("h1", { class: "break" }, name), !shown.enabled && h("span", { class: "pill" }, "disabled"),
-        h("span", { class: "buttons" }, steerButton("Reload", "Reload", `Every node will reload the code of module ${name}. Running calls finish with the old code.`,
+        h("span", { class: "buttons" }, steerButton("Reload", "Reload", `Every node will reload the code of module ${name}. Queued calls use the new code.`,
           "api/v1/modules/reload", { module: name }, said => {
             const refused = said.nodes.filter(node => node.problem);
             return refused.length > 0 ? refused.map(node => `${node.node}: ${node.problem}`).join("; ") : `Reloaded on ${plural(said.nodes.length, "node")}.`;
           }))),
+      shown.outages && h("section", { class: "card alarm" }, shown.outages.map(outage => h("pre", { class: "bad" }, outage.text)),
+        shown.outages.some(outage => outage.state === "suspended") && steerButton("Skip", "Skip",
+          `The waiting calls of module ${name} will fail until one succeeds. Their results are lost until you recompute them.`,
+          "api/v1/modules/skip", { module: name }, said => `Skipped on ${plural(said.nodes.filter(node => !node.problem).length, "node")}.`)),
       (shown.problems || []).length > 0 && h("section", { class: "card alarm" }, shown.problems.map(text => h("pre", { class: "bad" }, text))),
       h("div", { class: "tiles" }, Object.entries(shown.calls).map(([outcome, value]) =>
         h("div", { class: "tile" }, h("span", { class: "quiet" }, OUTCOMES[outcome] ?? outcome), h("b", { class: value > 0 && ["error", "timeout"].includes(outcome) ? "bad" : "" }, count(value)))),
@@ -41,7 +45,7 @@ export async function module([name]) {
       card("Slowest calls", "among the latest call of each station", table([["Station"], ["Duration", "n"], ["Completed"]], slowest.map(one => [stationLink(one.station), took(one), [since(one.time, now), "word"]]), "No recent calls.")),
       card("Details", null, h("dl", null, fact("Input topics", shown.topics.join(", ")), fact("Depends on", shown.depends_on.length > 0 && shown.depends_on.map(other => [moduleLink(other), " "])),
         fact("Output topic", shown.output), fact("Code", shown.code), fact("Versions", Object.entries(shown.versions).map(([version, nodes]) => `${version} on ${nodes}`).join(", ")),
-        fact("Runs in", shown.processes == null ? "the node's process" : `${shown.processes} worker ${shown.processes === 1 ? "process" : "processes"}`), fact("Pool", shown.pool))),
+        fact("Runs in", shown.processes == null ? "the node's process" : `${shown.processes} worker ${shown.processes === 1 ? "process" : "processes"}`), fact("Worker memory", shown.memory_bytes > 0 && `${count(shown.memory_bytes / 2 ** 20)} MB`), fact("Pool", shown.pool))),
     ],
   };
 }

@@ -95,7 +95,8 @@ export function modulesTable(modules) {
     modules.filter(module => module.enabled || sum(Object.values(module.calls), value => value) > 0).map(module => {
       const calls = module.calls;
       const ended = sum(Object.values(calls), value => value);
-      return [[h("span", null, moduleLink(module.module), !module.installed && h("span", { class: "bad" }, " not installed")), ""], count(calls.result), [count(calls.nothing), "dim"],
+      return [[h("span", null, moduleLink(module.module), !module.installed && h("span", { class: "bad" }, " not installed"),
+        (module.outages || []).map(outage => h("span", { class: "bad" }, ` ${outage.module === module.module ? "" : "handler "}${outage.state}`))), ""], count(calls.result), [count(calls.nothing), "dim"],
         alarm(calls.error), alarm(calls.timeout), ended === 0 ? "–" : callTime(module.call_seconds / ended), count(module.calls_waiting), count(module.batches_open), count(module.uploads)];
     }), "No modules are enabled.");
 }

@@ -21,6 +21,7 @@ internal static class HandlerView
             ["code"] = handler.Code?.ToString(),
             ["versions"] = new JsonObject(ModuleVersions.Of(code).Select(version => KeyValuePair.Create(version, (JsonNode?)1))),
             ["processes"] = (code as PythonModule)?.Workers.Status.Processes.Count,
+            ["memory_bytes"] = (code as PythonModule)?.Workers.MemoryBytes,
             ["call_seconds"] = Math.Round(node.Observer.Metrics.CallSecondsByModule.GetValueOrDefault(handler.Name), 6),
             ["calls"] = calls,
             ["calls_running"] = load.Running,

@@ -33,7 +33,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
     /// <summary>A snapshot of the executors' state for the health report.</summary>
     private sealed record LoopView(
         IReadOnlyList<ShardStatus> Shards, int Stations, long LastDeadLetterMs, IReadOnlyList<(string Topic, long SinceMs)> Silences,
-        IReadOnlyList<TopicWait> Waits);
+        IReadOnlyList<TopicWait> Waits, IReadOnlyList<OutageView> Outages);
 
     private const string Failing = "failing";
 
@@ -55,6 +55,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         var isExplained = store == Failing || waitsFor is not null;
         var consumer = Consumer(conditions, isStarting, waitsFor is not null, critical, minor);
         var producer = Producer(conditions, waitsFor is not null, critical, minor);
+        minor.AddRange(view.Outages.Select(outage => outage.Text));
         var stuck = modules.Pool?.Stuck ?? [];
         minor.AddRange(StuckCalls(stuck));
         if (WaitViews.Stalled(view.Waits) is { } stalled) minor.Add($"{stalled} {WaitViews.StalledAdvice}");
@@ -139,6 +140,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
             ["problems"] = new JsonArray([.. critical.Concat(minor).Select(text => (JsonNode)text)]),
             ["notes"] = new JsonArray([.. notes.Select(text => (JsonNode)text)]),
         };
+        OutageView.Write(view.Outages, health);
         var versions = node.Pipeline.Modules.Keys.Select(module => KeyValuePair.Create(module, (JsonNode?)modules.Modules.VersionOf(module)));
         if (new JsonObject(versions.Where(version => version.Value is not null)) is { Count: > 0 } loaded) health["module_versions"] = loaded;
         if (node.Observer.Metrics.History.Lag() is { Count: > 0 } lags)
@@ -156,14 +158,17 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
 
     /// <summary>
     /// Merges the other nodes' shards, stations, stuck calls and problems into this node's report. The status remains this node's own,
-    /// except that an unresponsive node degrades it, because an operator must investigate.
+    /// except that an unresponsive node or an outage of a module degrades it, because an operator must investigate.
     /// </summary>
     public static JsonObject Merged(ClusterResponses responses)
     {
         var health = responses.Received[0].Body.AsObject();
         var nodes = health["nodes"]!.AsArray();
         var stuck = health["stuck_calls"]!.AsArray();
-        var problems = health["problems"]!.AsArray();
+        var outages = OutageView.Merge(responses.Received.SelectMany(response => OutageView.In(response.Body)));
+        var problems = new JsonArray([.. OutageView.OtherProblems(health).Concat(outages.Select(outage => outage.Text)).Select(text => (JsonNode)text)]);
+        health["problems"] = problems;
+        OutageView.Write(outages, health);
         var notes = health["notes"]!.AsArray();
         var stations = ClusterMerge.Number(health["station_count"]);
         foreach (var response in responses.Received.Skip(1))
@@ -171,7 +176,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
             stations += ClusterMerge.Number(response.Body["station_count"]);
             foreach (var entry in response.Body["nodes"] as JsonArray ?? []) nodes.Add(entry?.DeepClone());
             foreach (var call in response.Body["stuck_calls"] as JsonArray ?? []) stuck.Add(call?.DeepClone());
-            foreach (var problem in response.Body["problems"] as JsonArray ?? []) problems.Add($"{response.Node}: {problem}");
+            foreach (var problem in OutageView.OtherProblems(response.Body)) problems.Add($"{response.Node}: {problem}");
             if (response.Body["history"] is { } history) health["history"] = history.DeepClone();
             // Report a note only once if several nodes have it.
             foreach (var note in response.Body["notes"] as JsonArray ?? [])
@@ -189,7 +194,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         }
 
         health["station_count"] = stations;
-        if (responses.Silent.Count > 0 && health["status"]!.ToString() == "healthy") health["status"] = "degraded";
+        if (responses.Silent.Count + outages.Count > 0 && health["status"]!.ToString() == "healthy") health["status"] = "degraded";
         return health;
     }
 
@@ -239,7 +244,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
 
     private async Task<(LoopView View, string State)> AskLoopAsync(List<string> critical)
     {
-        var nothing = new LoopView([], 0, 0, [], []);
+        var nothing = new LoopView([], 0, 0, [], [], []);
         if (node.Observer.Failure is { } failure)
         {
             critical.Add($"A processing loop has failed: {failure.Split('\n')[0]}");
@@ -254,12 +259,13 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
             var running = router.SelectAsync(
                 shard => (shard.StationCount, shard.Outputs.DeadLetters.LastTimeMs, Silences: shard.SilentSources.ToList()));
             var waits = WaitViews.CaptureAsync(router);
-            await Task.WhenAll(phases, running, waits).WaitAsync(limit).ConfigureAwait(false);
+            var outages = OutageView.ReadAsync(modules, router);
+            await Task.WhenAll(phases, running, waits, outages).WaitAsync(limit).ConfigureAwait(false);
             var counts = await running.ConfigureAwait(false);
             var view = new LoopView(
                 await phases.ConfigureAwait(false), (int)counts.Sum(shard => shard.StationCount),
                 counts.Select(shard => shard.LastTimeMs).DefaultIfEmpty().Max(), [.. counts.SelectMany(shard => shard.Silences)],
-                await waits.ConfigureAwait(false));
+                await waits.ConfigureAwait(false), await outages.ConfigureAwait(false));
             return (view, "running");
         }
         catch (TimeoutException)

@@ -82,6 +82,7 @@ internal static class OverviewApi
             ["stuck_calls"] = health["stuck_calls"]!.DeepClone(),
             ["problems"] = health["problems"]!.DeepClone(),
             ["notes"] = health["notes"]!.DeepClone(),
+            [OutageView.Field] = health[OutageView.Field]?.DeepClone() ?? new JsonArray(),
             ["module_versions"] = health["module_versions"]?.DeepClone() ?? new JsonObject(),
         });
     }

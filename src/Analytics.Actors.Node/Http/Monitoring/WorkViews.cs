@@ -62,7 +62,8 @@ internal static class WorkViews
             .Concat(shard.Handlers.Queues.SelectMany(queue => queue.Calls.Select(_ => queue.Name)))
             .CountBy(name => name);
 
-    public static JsonArray Modules(IModuleAccess node, Dictionary<string, int> openBatches, ILookup<string, VersionScores> scores)
+    public static JsonArray Modules(
+        IModuleAccess node, Dictionary<string, int> openBatches, ILookup<string, VersionScores> scores, IReadOnlyList<OutageView> outages)
     {
         var counts = node.Observer.Metrics;
         var ended = counts.Calls;
@@ -94,6 +95,7 @@ internal static class WorkViews
                 // The number of nodes per version. All nodes should have the same version.
                 ["versions"] = new JsonObject(versions.Select(version => KeyValuePair.Create(version, (JsonNode?)1))),
                 ["processes"] = workers?.Processes.Count,
+                ["memory_bytes"] = (code as PythonModule)?.Workers.MemoryBytes,
                 ["call_seconds"] = Math.Round(seconds.GetValueOrDefault(module.Name), 6),
                 ["calls"] = calls,
                 ["calls_running"] = running,
@@ -123,6 +125,7 @@ internal static class WorkViews
                     node, handler, (busy, Math.Max(queued, openBatches.GetValueOrDefault(handler.Name) - busy)));
             }
 
+            OutageView.Write(outages.Where(outage => outage.Concerns(module.Name)), shown);
             if (Problem(node, module) is { } problem) shown["problem"] = problem;
             return (JsonNode)shown;
         })]);

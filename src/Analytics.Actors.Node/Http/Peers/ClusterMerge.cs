@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Analytics.Actors.Node.Http.Monitoring;
 
 namespace Analytics.Actors.Node.Http.Peers;
 
@@ -59,6 +60,7 @@ internal static class ClusterMerge
     {
         var modules = new OrderedDictionary<string, JsonObject>(StringComparer.Ordinal);
         List<(string Module, JsonObject Json)> scores = [];
+        List<OutageView> outages = [];
         foreach (var response in responses.Received)
         {
             foreach (var line in Take(response))
@@ -69,6 +71,7 @@ internal static class ClusterMerge
                 line.Remove("problem");
                 if (line["scores"] is JsonObject scored) scores.Add((name, scored));
                 line.Remove("scores");
+                outages.AddRange(OutageView.In(line));
                 if (modules.TryGetValue(name, out var sum)) Add(sum, line);
                 else modules[name] = line;
                 var nodes = modules[name]["nodes"] as JsonArray;
@@ -82,6 +85,7 @@ internal static class ClusterMerge
 
         foreach (var module in scores.GroupBy(one => one.Module, one => one.Json))
             modules[module.Key]["scores"] = ScoreJson.Merge([.. module]);
+        foreach (var (name, module) in modules) OutageView.Write(OutageView.Merge(outages.Where(outage => outage.Concerns(name))), module);
         return new JsonArray([.. modules.Values]);
     }
 

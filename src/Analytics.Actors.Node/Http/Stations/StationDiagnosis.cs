@@ -42,6 +42,9 @@ internal sealed record StationFacts(
     /// <summary>What the topics of the station's shard wait for.</summary>
     public IReadOnlyList<TopicWait> Waits { get; init; } = [];
 
+    /// <summary>The modules that are suspended or failing, with the totals of the cluster.</summary>
+    public IReadOnlyList<OutageView> Outages { get; init; } = [];
+
     /// <summary>The arrival time of the first record if the station is one of a few new stations; otherwise null.</summary>
     public DateTimeOffset? NewAt { get; init; }
 
@@ -61,7 +64,7 @@ internal sealed class StationDiagnosis
 {
     private const string Held = "held", Dead = "dead-letter", Skipped = "passed-over", Absent = "nothing";
     private const string Succeeds = "answers", Fails = "fails", NoCode = "no-code", Misses = "misses", Waits = "waits",
-        NotCalled = "not-called", Unknown = "unknown", Pending = "owed", NoResult = "nothing", Paused = "paused";
+        NotCalled = "not-called", Unknown = "unknown", Pending = "owed", NoResult = "nothing", Paused = "paused", Suspended = "suspended";
 
     // The dashboard's overview highlights lag above the same number.
     private const long BacklogRecords = 1_000;
@@ -144,7 +147,7 @@ internal sealed class StationDiagnosis
         List<Finding> found = IsDeviceOnly ? [.. OfEntries(), .. OfDevice(), .. OfCharger(), .. OfStation(), .. OfLag()]
             : IsUnknown ? [OfUnknown(), .. OfWaits()] :
         [
-            .. OfStation(), .. OfGuns(), .. OfEntries(), .. OfOpenPeriods(), .. OfNew(),
+            .. OfStation(), .. OfOutages(), .. OfGuns(), .. OfEntries(), .. OfOpenPeriods(), .. OfNew(),
             .. OfRecords(isLost: true), .. OfModules(isProblem: true), .. OfSlowCalls(), .. OfRecords(isLost: false), .. OfCharger(),
             .. OfLag(), .. OfAbsent(), .. OfModules(isProblem: false), .. OfReasons(),
         ];
@@ -229,6 +232,8 @@ internal sealed class StationDiagnosis
             yield return new Finding(
                 "The station is paused.", "Its windows are updated, but module calls are skipped.", $"analytics station {id} resume");
     }
+
+    private IEnumerable<Finding> OfOutages() => facts.Outages.Select(outage => new Finding(outage.Text, "", "analytics modules list"));
 
     private IEnumerable<Finding> OfEntries()
     {
@@ -367,7 +372,7 @@ internal sealed class StationDiagnosis
     // A module that lacks a topic or waits for another module is reported with that cause.
     private IEnumerable<Finding> OfModules(bool isProblem) =>
         from module in modules
-        where module.State is not (Succeeds or Misses or Waits or Unknown or Paused) && (module.State is Fails or NoCode) == isProblem
+        where module.State is not (Succeeds or Misses or Waits or Unknown or Paused or Suspended) && (module.State is Fails or NoCode) == isProblem
         let how = module.State switch
         {
             NoCode => "is not running",
@@ -448,6 +453,9 @@ internal sealed class StationDiagnosis
         var tryIt = $"analytics modules try {name} --station {id}";
         if (facts.Idle.TryGetValue(name, out var idle)) return Is(NoCode, idle, "analytics modules list");
         if (station.IsPaused) return Is(Paused, "the station is paused", $"analytics station {id} resume");
+        if (station.Calls.Any(call => call.Module == name)
+            && facts.Outages.FirstOrDefault(outage => outage.IsSuspended && IsNeededBy(module, outage.Module)) is { } cause)
+            return Is(Suspended, $"its calls wait, because module {cause.Module} is suspended", "analytics modules list", cause.Since);
         if (facts.Issues.FirstOrDefault(call => call.Origin == name && call.Kind == StationIssue.Call) is { } failing)
             return Is(Fails, failing.Text, tryIt, failing.At.ToUnixTimeMilliseconds());
         if (last is not { Outcome: Outcome.Result }
@@ -473,6 +481,9 @@ internal sealed class StationDiagnosis
         ModuleState Is(string state, string why, string next, long? atMs = null) =>
             new(name, state, atMs ?? last?.AtMs, why, next, missing);
     }
+
+    private bool IsNeededBy(ModuleConfiguration module, string other) =>
+        pipeline.Modules.TryGetValue(other, out var first) && pipeline.Plans.Of([first]).Find(module.Name) is not null;
 
     private bool HasResult(ModuleConfiguration module) =>
         windows.GetValueOrDefault(module.OutputTopic) is { IsEmpty: false } || station.Results.Any(result => result.Module == module.Name);

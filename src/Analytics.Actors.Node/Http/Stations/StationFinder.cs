@@ -114,11 +114,22 @@ internal sealed class StationFinder(IShardAccess node, IModuleAccess modules, IA
             LagAge = node.Progress.Waiting.AgeOf(shard),
             Stopped = [.. node.Observer.Metrics.StoppedPartitions.Where(stopped => (node.ShardSettings?.ReaderOf(stopped.Key) ?? shard) == shard)],
             Waits = [.. (await NodeApi.AskAsync(node, WaitViews.CaptureAsync)).Where(wait => wait.Shards.Contains(shard.Value))],
+            Outages = await OutagesAsync(cancellation),
             NewAt = appeared?.At,
             NewLookalike = twins.FirstOrDefault(station => station.Lookalike == id)?.Id,
             OldLookalike = twins.FirstOrDefault(station => station.Id == id)?.Lookalike,
         };
         return StationDiagnosis.Diagnose(node.Pipeline, facts, node.Options.NodeId, DateTimeOffset.UtcNow);
+    }
+
+    // The other nodes are asked only during an outage on this node.
+    private async Task<IReadOnlyList<OutageView>> OutagesAsync(CancellationToken cancellation)
+    {
+        var own = await NodeApi.AskAsync(node, shards => OutageView.ReadAsync(modules, shards));
+        if (own.Count == 0) return own;
+        var responses = await Task.WhenAll(peers.Running.Select(
+            other => peers.SendAsync(other.Node, HttpMethod.Get, "/api/v1/modules", null, node.QueryTimeout(peers.Limit), cancellation)));
+        return OutageView.Merge(own.Concat(responses.SelectMany(response => response?.Body as JsonArray ?? []).SelectMany(OutageView.In)));
     }
 
     // Queries the shard's latest owner. The response is null if the owner lacks the station or does not respond. In the second case, Silent is its name.

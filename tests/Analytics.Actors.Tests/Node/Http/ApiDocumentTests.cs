@@ -38,6 +38,7 @@ public sealed class ApiDocumentTests(LiveNodeFixture fixture) : IClassFixture<Li
             ["/api/v1/station/pause"] = station,
             ["/api/v1/station/resume"] = station,
             ["/api/v1/station/forget"] = station,
+            ["/api/v1/modules/skip"] = """{"module": "load_prediction", "by": "anna"}""",
             ["/api/v1/modules/reload"] = """{"module": "load_prediction", "by": "anna"}""",
             ["/api/v1/positions"] = """{"topic": "SCHEDULE-CAR-ORDER", "to": "earliest", "by": "anna"}""",
             ["/api/v1/dead-letters/replay"] = """{"ids": ["9-99"], "by": "anna"}""",

@@ -30,7 +30,7 @@ public abstract class CallExecutorConformance : IAsyncLifetime
     private protected EventLog<string> Cancelled { get; } = new();
 
     private ModulePool Pool => pool ??= new ModulePool(
-        new Dictionary<string, IModule> { ["m"] = Module() }, new Dictionary<string, int> { ["default"] = Capacity }, message => messages.Add(message),
+        new Dictionary<string, IModule> { ["m"] = Module() }, new Dictionary<string, int> { ["default"] = Capacity }, PoolMessages.To(message => messages.Add(message)),
         (module, _, outcome) =>
         {
             lock (finished) finished.Add((module, outcome));

@@ -140,10 +140,10 @@ public abstract class VectorizedConformance : IAsyncLifetime
         var pipeline = ModuleFolder.Pipeline($$""" "vectorized": {{vectorized}}, "callTimeout": "10s", "settings": { "log": "{{LogPath}}" }""", Code);
         (await Folder.Loader.CheckAsync(pipeline, prepares: true)).ShouldBeEmpty();
         module = pipeline.Modules["m"];
-        pool = new ModulePool(Folder.Loader.Use(pipeline), new Dictionary<string, int> { ["default"] = 1 }, message =>
+        pool = new ModulePool(Folder.Loader.Use(pipeline), new Dictionary<string, int> { ["default"] = 1 }, PoolMessages.To(message =>
         {
             if (message is CallReturned returned) outcomes.Add(returned);
-        }, time: Time);
+        }), time: Time);
     }
 
     /// <summary>Waits for exactly one outcome per call, and lets each call that hangs time out.</summary>

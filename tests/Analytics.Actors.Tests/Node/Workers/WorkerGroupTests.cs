@@ -294,7 +294,7 @@ public sealed class WorkerGroupTests : IAsyncLifetime
     }
 
     [Fact]
-    public void A_retired_group_completes_its_calls_and_then_stops()
+    public void A_retired_group_completes_its_running_call_and_returns_the_queued_ones()
     {
         Start(processes: 1, threads: 1);
         Call("a", "b");
@@ -302,8 +302,24 @@ public sealed class WorkerGroupTests : IAsyncLifetime
         group!.Retire();
         workers[0].HasEnd.ShouldBeFalse();
         workers[0].Complete("a");
-        workers[0].Complete("b");
         workers[0].HasEnd.ShouldBeTrue();
+        Call("c");
+        workers.Count.ShouldBe(1, "no process starts with the withdrawn code");
+        outcomes.ShouldBe(["b: Deferred", "a: Result", "c: Deferred"]);
+    }
+
+    [Fact]
+    public void A_retired_group_does_not_replace_a_process_that_dies()
+    {
+        Start(processes: 1, threads: 2);
+        Call("hangs");
+        workers[0].Ready();
+        Pass(TimeSpan.FromSeconds(1));
+        Call("beside", "queued");
+        group!.Retire();
+        workers[0].End("signal 9");
+        workers.Count.ShouldBe(1);
+        outcomes.ShouldBe(["queued: Deferred", "hangs: Deferred", "beside: Deferred"]);
     }
 
     [Fact]

@@ -158,6 +158,25 @@ public sealed class ChangeLogTests(PostgreSqlServer server) : IClassFixture<Post
     }
 
     [Fact]
+    public async Task Call_rows_wait_for_the_nodes_of_schema_14_and_then_keep_them_from_taking_over()
+    {
+        const string TakeoverOfSchema14 =
+            "UPDATE shard SET epoch = epoch + 1, log_epoch = log_epoch + 1, patch_epoch = patch_epoch + 1 WHERE shard = 0 RETURNING epoch";
+        var store = await OpenAsync();
+        await store.RegisterAsync(Node("old"), default);
+        await RunAsync("UPDATE cluster_node SET supported_schema = 14 RETURNING 1");
+        (await store.AllowsCallRowsAsync(default)).ShouldBeFalse();
+        await store.CommitAsync([Station((await store.TakeOverAsync(Zero, "new", default)).Epoch, 1)], default);
+        await RunAsync(TakeoverOfSchema14);
+
+        await store.RegisterAsync(Node("old") with { Session = "upgraded" }, default);
+        (await store.AllowsCallRowsAsync(default)).ShouldBeTrue();
+        await store.CommitAsync([Station((await store.TakeOverAsync(Zero, "new", default)).Epoch, 2) with { UsesCallRows = true }], default);
+        await store.TakeOverAsync(Zero, "other", default);
+        (await Should.ThrowAsync<StoreUnavailableException>(() => RunAsync(TakeoverOfSchema14))).Message.ShouldContain("upgrade_this_node_to_read_call_rows");
+    }
+
+    [Fact]
     public async Task The_previous_release_cannot_take_over_a_shard_until_its_log_is_compacted()
     {
         var store = await OpenAsync();

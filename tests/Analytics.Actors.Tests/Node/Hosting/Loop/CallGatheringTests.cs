@@ -22,7 +22,7 @@ public sealed class CallGatheringTests : IDisposable
     private int triggers;
 
     public CallGatheringTests() => pool = new ModulePool(
-        new Dictionary<string, IModule> { ["m"] = module }, new Dictionary<string, int> { ["default"] = 4 }, _ => { }, null, time, () => isIdle);
+        new Dictionary<string, IModule> { ["m"] = module }, new Dictionary<string, int> { ["default"] = 4 }, (_, _) => { }, null, time, () => isIdle);
 
     public void Dispose() => pool.Dispose();
 

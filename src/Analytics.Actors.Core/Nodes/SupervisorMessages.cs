@@ -1,0 +1,25 @@
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Shards.Outages;
+
+namespace Analytics.Actors.Core.Nodes;
+
+/// <summary>A message of the <c>ModuleSupervisor</c> for all executors. Each executor must receive the supervisor's messages in order.</summary>
+internal abstract record SupervisorMessage : NodeMessage;
+
+/// <summary>The shards must start no call of the module.</summary>
+internal sealed record ModuleSuspended(string Module) : SupervisorMessage;
+
+/// <param name="RestoresAttempts">False if the module has worked all along, so that the earlier failures of its pending calls count.</param>
+internal sealed record ModuleResumed(string Module, bool RestoresAttempts) : SupervisorMessage;
+
+/// <summary>Each shard responds with <see cref="ReportHeldCalls"/>.</summary>
+/// <param name="Probe">The call that the shards should offer as a probe, or null for none.</param>
+internal sealed record HeldCallsRequested(string Module, ProbeKind? Probe) : SupervisorMessage;
+
+/// <summary>A running call may be the first victim of an outage, so the deadlines of its batches must not run.</summary>
+/// <param name="HasEnded">True if the call has failed and its code has stopped. A batch handler can then start its next call.</param>
+internal sealed record CallDoubted(CallId Call, bool HasEnded) : NodeMessage;
+
+/// <summary>The shard must send this evidence to all other shards, which pass it to their nodes.</summary>
+internal sealed record EvidenceCounted(ShardId Shard, FailureEvidence Evidence) : NodeMessage;

@@ -1,0 +1,13 @@
+using Analytics.Actors.Core.Modules;
+
+namespace Analytics.Actors.Node.Workers;
+
+/// <summary>Stands for a module whose code cannot be loaded. Every call fails.</summary>
+internal interface IUnloadableModule : IModule;
+
+internal static class ModuleInstances
+{
+    /// <summary>Returns true if both are the same instance, apart from the wrapper that adds the version.</summary>
+    public static bool AreSame(IModule? one, IModule? other) =>
+        ReferenceEquals((one as IVersionedModule)?.Code ?? one, (other as IVersionedModule)?.Code ?? other);
+}
