@@ -5,7 +5,7 @@ using Analytics.Actors.Core.Routing;
 namespace Analytics.Actors.Simulation;
 
 /// <summary>The records, pipeline and final checks of a run. The command line option of a workload is its name in lower case.</summary>
-internal enum WorkloadKind { Standard, Telemetry, Warm, Handlers, Forecasts, Liveness, Reliability, Sessions, Transactions, Backlog, Timestamps }
+internal enum WorkloadKind { Standard, Telemetry, Warm, Handlers, Forecasts, Liveness, Reliability, Sessions, Transactions, Backlog, Timestamps, Outages }
 
 internal enum Verdict { Right = 0, Crash = 3, WrongData = 4, NoProgress = 5 }
 
@@ -35,6 +35,7 @@ internal static class Simulator
         WorkloadKind.Sessions => SessionSimulator.Run(seed, bug, nodes, keepsHistory),
         WorkloadKind.Backlog => BacklogSimulator.Run(seed, bug, nodes, keepsHistory),
         WorkloadKind.Timestamps => TimestampSimulator.Run(seed, bug, nodes, keepsHistory),
+        WorkloadKind.Outages => OutageSimulator.Run(seed, bug, nodes, keepsHistory),
         _ => RunStandard(seed, bug, nodes, keepsHistory),
     };
 

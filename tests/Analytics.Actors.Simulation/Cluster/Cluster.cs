@@ -54,6 +54,9 @@ internal sealed partial class Cluster
     /// <summary>Returns the pipeline of a version. If null, the versions are those of the standard workload.</summary>
     public Func<long, PipelineConfiguration>? PipelineOf { get; init; }
 
+    /// <summary>Creates the pool and the supervisor of a process. If null, <see cref="Modules"/> runs the calls, and nothing is suspended.</summary>
+    public Func<SimulatedProcess, SimulatedPool>? CreatePool { get; init; }
+
     public Faults Faults { get; set; }
     public PlantedBug Bug { get; }
     public Network Network { get; }

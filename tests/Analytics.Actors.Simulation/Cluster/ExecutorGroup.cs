@@ -61,7 +61,8 @@ internal sealed class ExecutorGroup
             case ShardsLost lost:
                 foreach (var shards in lost.Shards.GroupBy(Of)) shards.Key.Post(new ShardsLost([.. shards]));
                 break;
-            case SourceOpened or ConfigurationChanged or PositionsSeen or EpochsSeen or LogEndsSeen or StopRequested or BarrierReached or TimePassed:
+            case SourceOpened or ConfigurationChanged or PositionsSeen or EpochsSeen or LogEndsSeen or StopRequested or BarrierReached or TimePassed
+                or SupervisorMessage:
                 foreach (var executor in executors) executor.Post(message);
                 break;
             default:
@@ -84,6 +85,8 @@ internal sealed class ExecutorGroup
         MessageArrived arrived => new ShardId(arrived.Message.To),
         CallReturned returned => returned.Call.Shard,
         CallReleased released => released.Call.Shard,
+        CallDoubted doubted => doubted.Call.Shard,
+        EvidenceCounted counted => counted.Shard,
         OutputsSent sent => sent.Shard,
         OutputRefused refused => refused.Shard,
         ClaimRequested claim => claim.Shard,

@@ -7,6 +7,7 @@ using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Core.Shards.Outages;
 
 namespace Analytics.Actors.Simulation;
 
@@ -37,6 +38,7 @@ internal sealed class SimulatedProcess
         Name = $"node{node}.{number}";
         Executors = new ExecutorGroup(this, World.Random.Next(1, ExecutorsMax + 1));
         Hub = new HubHost(this);
+        Pool = cluster.CreatePool?.Invoke(this);
         // The sender gives up a producer well before the brokers forget it.
         sender = new OutputSender(cluster.Bug.ForgetsNoProducer ? long.MaxValue : Network.ProducerForgottenMs / 3);
         producer = new SimulatedProducer(cluster, this, 0);
@@ -69,6 +71,8 @@ internal sealed class SimulatedProcess
     public ExecutorGroup Executors { get; }
 
     public HubHost Hub { get; }
+
+    public SimulatedPool? Pool { get; }
 
     public CheckpointEvents Events { get; } = new();
 
@@ -211,6 +215,8 @@ internal sealed class SimulatedProcess
             case AnnounceShard: break;
             case RequestLogEnds: Sources.SeeEnds(isPeriodic: false); break;
             case IsolationEffect isolation: Executors.Coordinate(from, isolation); break;
+            case SupervisorEffect supervised: Pool!.Supervisor.Handle(supervised, World.NowMs); break;
+            case BeginCall begin when Pool is not null: Pool.Begin(begin.Call); break;
             case BeginCall begin:
                 cluster.Modules.Call(this, begin.Call);
                 break;
@@ -230,6 +236,7 @@ internal sealed class SimulatedProcess
                 break;
             case AbandonShard abandon:
                 sender.Abandon(abandon.Shard, abandon.Epoch);
+                Pool?.Abandon(abandon);
                 transactions?.Abandon(abandon.Shard, abandon.Epoch);
                 break;
             case ReadConfiguration:

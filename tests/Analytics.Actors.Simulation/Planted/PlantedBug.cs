@@ -90,6 +90,12 @@ internal record PlantedBug(string Name, string Breaks)
     /// <summary>The host immediately sends the entries that follow a rejected entry.</summary>
     public bool SendsAfterRefused { get; init; }
 
+    /// <summary>The host does not tell the supervisor that a module's code was replaced.</summary>
+    public bool IgnoresReloads { get; init; }
+
+    /// <summary>The host discards the supervisor's events.</summary>
+    public bool ReportsNoOutages { get; init; }
+
     /// <summary>Makes the host of exactly-once output break the protocol.</summary>
     public TransactionBug Transactions { get; init; }
 

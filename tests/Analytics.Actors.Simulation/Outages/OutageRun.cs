@@ -1,0 +1,120 @@
+using System.Text;
+using System.Text.Json;
+using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Core.Suspensions;
+
+namespace Analytics.Actors.Simulation;
+
+/// <summary>One cluster that runs the outage workload, with or without its outages.</summary>
+internal sealed class OutageRun
+{
+    private const string Down = "outage";
+
+    private readonly OutageWorkload workload;
+    private readonly IReadOnlyList<Outage> outages;
+
+    // The stations or batches that have begun to fail since the last success of a module in a process, and the calls that an outage has failed.
+    private readonly Dictionary<(string Process, string Module), HashSet<string>> failing = [];
+    private readonly Dictionary<(string Process, CallId Call), ModuleCall> failed = [];
+    private readonly HashSet<(string Module, string Station)> lost = [];
+
+    public OutageRun(World world, Scenario scenario, Faults faults, PlantedBug bug, OutageWorkload workload, IReadOnlyList<Outage> outages)
+    {
+        (this.workload, this.outages) = (workload, outages);
+        Cluster = new Cluster(world, scenario, Simulator.SettingsOf(scenario, workload.Pipeline), faults, bug)
+        {
+            Sources = [OutageWorkload.Source], PipelineOf = _ => workload.Pipeline, CreatePool = process => new SimulatedPool(process, this),
+        };
+    }
+
+    public Cluster Cluster { get; }
+
+    /// <summary>The number of calls that an outage has failed for good.</summary>
+    public int LostCalls { get; private set; }
+
+    /// <summary>The first call that was lost although three stations had failed in its process.</summary>
+    public string? WronglyLost { get; private set; }
+
+    /// <summary>The latest count of lost calls that each process has reported for the first module.</summary>
+    public Dictionary<string, long> Accounted { get; } = [];
+
+    /// <summary>The committed uploads as text, without their times.</summary>
+    public List<string> Uploads =>
+    [
+        .. from checkpoint in Checkpoints
+           from entry in checkpoint.OutboxAdded
+           where entry.Destination.Topic.StartsWith("MODULE-OUTPUT", StringComparison.Ordinal)
+           let fields = JsonElement.Parse(entry.Value).EnumerateObject().Where(one => one.Name is "batch_id" or "stations" or "failed" or "missing")
+           select $"{entry.Destination.Topic} {string.Join(' ', fields)}",
+    ];
+
+    public List<string> States =>
+    [
+        .. from row in Checkpoints.SelectMany(checkpoint => checkpoint.Entities)
+           where row is { Kind: EntityKind.Window, State: not null } && ModuleStateRows.ModuleOf(row.Key) is not null
+           group row by StationRows.StationOf(row.Key) into rows
+           select $"state of {rows.Key} {Encoding.UTF8.GetString(ModuleStateRows.Read(rows.Last())!.Value.Json)}",
+    ];
+
+    /// <summary>True if the process has crashed during the isolated attempt of a call, which fails that call.</summary>
+    public bool HasCrashedCalls => Checkpoints.SelectMany(checkpoint => checkpoint.DeadLettersAdded)
+        .Any(deadLetter => $"{deadLetter.Reason}".Contains("the process terminated", StringComparison.Ordinal));
+
+    private IEnumerable<ShardCheckpoint> Checkpoints => Cluster.Store.Timeline.OfType<Committed>().Select(committed => committed.Checkpoint);
+
+    public void Start()
+    {
+        Cluster.Start();
+        workload.Plan(Cluster);
+        foreach (var outage in outages.Where(outage => outage.IsDeployed))
+        {
+            foreach (var atMs in (long[])[outage.FromMs, outage.UntilMs]) Cluster.World.After(atMs, () => OnAllNodes(pool => pool.Reload(outage.Module)));
+        }
+    }
+
+    public void OnAllNodes(Action<SimulatedPool> act)
+    {
+        foreach (var process in Cluster.Alive.ToList()) process.Post(() => act(process.Pool!));
+    }
+
+    /// <summary>Returns the outcome of a call that starts now. For a timeout, it also returns when the code stops, or null if it never does.</summary>
+    public (CallOutcome Outcome, long? StopsAfterMs) OutcomeOf(ModuleCall call)
+    {
+        var nowMs = Cluster.World.NowMs - World.StartMs;
+        var kind = outages.FirstOrDefault(outage => outage.Module == call.Module.Name && outage.FromMs <= nowMs && nowMs < outage.UntilMs)?.Kind;
+        return kind switch
+        {
+            null => (workload.OutcomeOf(call), 0),
+            OutageKind.ServiceHangs => (new CallOutcome(CallOutcomeKind.Timeout, default, Down), Cluster.World.Between(1, 500)),
+            OutageKind.DeployedHangs => (new CallOutcome(CallOutcomeKind.Timeout, default, Down), null),
+            _ => (new CallOutcome(CallOutcomeKind.Error, default, Down) { IsUnloadable = kind == OutageKind.Unloadable }, 0),
+        };
+    }
+
+    public void Observe(SimulatedProcess process, ModuleCall call, CallOutcome outcome)
+    {
+        var stations = failing.GetValueOrDefault((process.Name, call.Module.Name)) ?? (failing[(process.Name, call.Module.Name)] = []);
+        if (outcome.IsSuccess) stations.Clear();
+        if (outcome.Reason != Down) return;
+        failed[(process.Name, call.Id)] = call;
+        if (workload.IsEvidence(call) && !lost.Contains((call.Module.Name, call.Input.Station))) stations.Add(call.Input.Station);
+    }
+
+    public void Observe(SimulatedProcess process, NodeMessage message)
+    {
+        if (message is not CallReturned { Outcome: { Reason: Down, Kind: not CallOutcomeKind.Deferred } outcome } returned) return;
+        var call = failed[(process.Name, returned.Call)];
+        if ((outcome.Kind == CallOutcomeKind.Error && returned.Call.Attempt <= call.Module.Retries) || !workload.OutcomeOf(call).IsSuccess) return;
+        LostCalls++;
+        if (LostCalls == 1 && failing[(process.Name, call.Module.Name)].Count >= 3) WronglyLost = $"{call.Module.Name} of {call.Input.Station}";
+        lost.Add((call.Module.Name, call.Input.Station));
+    }
+
+    public void Observe(SimulatedProcess process, SupervisorEvent happened)
+    {
+        if (happened is CallsLost { Module: OutageWorkload.First } calls) Accounted[process.Name] = calls.Count;
+    }
+}

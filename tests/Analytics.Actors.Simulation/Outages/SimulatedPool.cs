@@ -1,0 +1,133 @@
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Core.Suspensions;
+
+namespace Analytics.Actors.Simulation;
+
+/// <summary>The module pool of one process in the outage workload. It hosts a production <see cref="ModuleSupervisor"/>, and has a few workers per module.</summary>
+internal sealed class SimulatedPool : ISupervisorHost
+{
+    private readonly SimulatedProcess process;
+    private readonly OutageRun run;
+    private readonly OrderedChannel messages;
+    private readonly int workers;
+    private readonly List<ModuleCall> queued = [];
+    private readonly List<ModuleCall> running = [];
+    private long wakeMs = long.MaxValue;
+
+    public SimulatedPool(SimulatedProcess process, OutageRun run)
+    {
+        (this.process, this.run) = (process, run);
+        messages = new OrderedChannel(World);
+        workers = World.Random.GetItems([2, 4, 100], 1)[0];
+        Supervisor = new ModuleSupervisor(process.Name, this);
+    }
+
+    public ModuleSupervisor Supervisor { get; }
+
+    private World World => process.Cluster.World;
+
+    private Checkers Checkers => process.Cluster.Checkers;
+
+    public void Begin(ModuleCall call)
+    {
+        if (Supervisor.Admit(call)) Enqueue(call);
+    }
+
+    public void Abandon(AbandonShard abandon)
+    {
+        Supervisor.Abandon(abandon.Shard, abandon.Epoch, World.NowMs);
+        queued.RemoveAll(call => call.Id.Shard == abandon.Shard && call.Id.Epoch == abandon.Epoch);
+    }
+
+    /// <summary>Starts new workers. The running calls keep the previous code, and the queued calls return to their shards.</summary>
+    public void Reload(string module)
+    {
+        foreach (var call in running.Where(call => call.Module.Name == module).ToList()) Vacate(call);
+        EndQueued(call => call.Module.Name == module);
+        if (!process.Cluster.Bug.IgnoresReloads) Supervisor.CodeReplaced(module, World.NowMs);
+    }
+
+    public void Post(NodeMessage message)
+    {
+        run.Observe(process, message);
+        messages.After(World.Between(0, 2), () => process.Handle(message));
+    }
+
+    public void Run(ModuleCall call) => process.PostSoon(() => Enqueue(call));
+
+    public void Withdraw(string module) => process.PostSoon(() => EndQueued(call => call.Module.Name == module && !call.IsProbe));
+
+    public void WakeAt(long dueMs)
+    {
+        if (dueMs >= wakeMs) return;
+        wakeMs = dueMs;
+        World.After(Math.Max(1, dueMs - World.NowMs), () => process.Post(() =>
+        {
+            if (wakeMs != dueMs) return;
+            wakeMs = long.MaxValue;
+            Supervisor.TimePassed(World.NowMs);
+        }));
+    }
+
+    public void Report(SupervisorEvent happened)
+    {
+        World.Note($"{process.Name}: {happened}");
+        if (!process.Cluster.Bug.ReportsNoOutages) run.Observe(process, happened);
+    }
+
+    private void Enqueue(ModuleCall call)
+    {
+        queued.Add(call);
+        Dispatch();
+    }
+
+    private void EndQueued(Predicate<ModuleCall> matches)
+    {
+        var ended = queued.FindAll(matches);
+        queued.RemoveAll(matches);
+        foreach (var call in ended) Supervisor.Returned(call, CallOutcome.Deferred, true, World.NowMs);
+    }
+
+    private void Dispatch()
+    {
+        while (queued.FindIndex(call => running.Count(other => other.Module.Name == call.Module.Name) < workers) is >= 0 and var index)
+        {
+            var call = queued[index];
+            queued.RemoveAt(index);
+            running.Add(call);
+            Start(call);
+        }
+    }
+
+    private void Start(ModuleCall call)
+    {
+        if (!call.IsProbe) Checkers.CallBegins(process, call);
+        var (outcome, stopsAfterMs) = run.OutcomeOf(call);
+        World.Log(() => $"{process.Name} shard {call.Id.Shard}: {call.Module.Name} of {call.Input.Station} is {(call.IsProbe ? "probed" : "called")}, "
+            + $"record {call.RecordMs - World.StartMs}, attempt {call.Id.Attempt}: {outcome.Kind} {outcome.Reason}");
+        var isTimeout = outcome.Kind == CallOutcomeKind.Timeout;
+        var takesMs = isTimeout ? OutageWorkload.CallTimeoutMs : World.Between(1, 20);
+        World.After(takesMs, () => process.Post(() =>
+        {
+            run.Observe(process, call, outcome);
+            if (!isTimeout) Vacate(call);
+            Supervisor.Returned(call, outcome with { DurationMs = takesMs }, !isTimeout, World.NowMs);
+            // A pool replaces a worker that does not stop.
+            if (isTimeout) World.After(stopsAfterMs ?? 100, () => process.Post(() => Stop(call, isReleased: stopsAfterMs is not null)));
+            Dispatch();
+        }));
+    }
+
+    private void Stop(ModuleCall call, bool isReleased)
+    {
+        Vacate(call);
+        if (isReleased) Supervisor.Released(call);
+        Dispatch();
+    }
+
+    private void Vacate(ModuleCall call)
+    {
+        if (running.RemoveAll(other => ReferenceEquals(other, call)) > 0 && !call.IsProbe) Checkers.CallEnds(process, call);
+    }
+}

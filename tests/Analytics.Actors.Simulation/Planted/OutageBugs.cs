@@ -1,0 +1,72 @@
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Core.Shards.Outages;
+using Google.Protobuf;
+
+namespace Analytics.Actors.Simulation;
+
+/// <summary>Planted bugs in the suspension of modules. They run with the outage workload.</summary>
+internal static class OutageBugs
+{
+    public static IReadOnlyList<Func<PlantedBug>> All { get; } =
+        [.. Bugs.Select(make => (Func<PlantedBug>)(() => make() with { Workload = WorkloadKind.Outages }))];
+
+    private static IEnumerable<Func<PlantedBug>> Bugs =>
+    [
+        InModules("never-suspend", "outage-transparent: a node suspends a module that fails for three stations", module => module with { MaxPauseMs = 0 }),
+        InEffects("no-shared-evidence", "outage-transparent: the failures on all nodes count together", effect => effect is ReportEvidence ? null : effect),
+        InState("forget-worked-modules", "outage-transparent: the next owner finds a suspension again", state => state.WorkedModules.Clear()),
+        () => new("deferral-is-failure", "outage-transparent: the calls of a suspended module stay pending")
+        {
+            OnMessage = (_, message) =>
+            [
+                message is CallReturned { Outcome: { Kind: CallOutcomeKind.Deferred, Reason.Length: > 0 } outcome } returned
+                    ? returned with { Outcome = outcome with { Kind = CallOutcomeKind.Error } } : message,
+            ],
+        },
+        () => new("handler-not-set-aside", "outage-transparent: a failed call waits for the evidence of the calls behind it")
+        {
+            OnMessage = (_, message) => [message is CallDoubted doubted ? doubted with { HasEnded = false } : message],
+            FavorScenario = scenario => scenario with { Shards = 2 },
+        },
+        InEffects("no-deadline-holds", "outage-transparent: the deadlines in other shards do not run", effect => effect is SendMessage { Message.Hold: not null } ? null : effect),
+        PlantedBugs.Favoring(
+            InState("forget-deadline-holds", "outage-transparent: the deadlines do not run after a takeover", state => state.DeadlineHolds.Clear()),
+            faults => faults with { RebalanceEveryMs = 500 }),
+        InEffects("no-probes", "outage-transparent: a probe ends a suspension", effect => effect is ReportHeldCalls held ? held with { Offer = null } : effect),
+        () => new("probe-only-oldest", "outage-transparent: the newest input shows that only some records are bad")
+        {
+            OnMessage = (_, message) => [message is HeldCallsRequested { Probe: not null } request ? request with { Probe = ProbeKind.Oldest } : message],
+        },
+        InModules("unlimited-pause", "outage-transparent: maxPause limits the harm to other modules", module => module with { MaxPauseMs = long.MaxValue }),
+        InEffects("broken-module-pauses", "outage-transparent: a module that has never worked pauses no other module",
+            effect => effect is ReportHeldCalls held ? held with { HasWorked = true } : effect),
+        () => new("no-account", "outage-transparent: the calls that fail after maxPause are reported") { ReportsNoOutages = true },
+        () => new("old-code-blocks", "outage-transparent: no call waits for withdrawn code") { IgnoresReloads = true },
+    ];
+
+    private static Func<PlantedBug> InEffects(string name, string breaks, Func<NodeEffect, NodeEffect?> change) =>
+        () => new(name, breaks) { OnEffect = (_, effect) => change(effect) is { } changed ? [changed] : [] };
+
+    private static Func<PlantedBug> InState(string name, string breaks, Action<ShardState> edit) => PlantedBugs.InRecovered(name, breaks, recovered =>
+    {
+        var state = ShardState.Parser.ParseFrom(recovered.ShardState);
+        edit(state);
+        return recovered with { ShardState = state.ToByteArray() };
+    });
+
+    private static Func<PlantedBug> InModules(string name, string breaks, Func<ModuleConfiguration, ModuleConfiguration> change) => () => new(name, breaks)
+    {
+        OnSettings = settings => settings with
+        {
+            Pipeline = settings.Pipeline with
+            {
+                Modules = new OrderedDictionary<string, ModuleConfiguration>(settings.Pipeline.Modules.Select(module => KeyValuePair.Create(
+                    module.Key, change(module.Value) with { Handler = module.Value.Handler is { } handler ? change(handler) : null }))),
+            },
+        },
+    };
+}

@@ -1,0 +1,176 @@
+using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Shards.Outages;
+using Analytics.Actors.Core.Suspensions;
+using static Analytics.Actors.Tests.Core.CoreNode;
+
+namespace Analytics.Actors.Tests.Core.Suspensions;
+
+public class ModuleSupervisorTests
+{
+    private readonly SupervisorBench bench = new();
+
+    [Fact]
+    public void Three_stations_suspend_the_module_and_keep_their_calls()
+    {
+        bench.Fail("a", "b");
+        bench.Outcomes.ShouldBeEmpty();
+        bench.Fail("c");
+        bench.Supervisor.Admit(bench.NewCall("d")).ShouldBeFalse();
+        bench.Outcomes.ShouldBe(["a Deferred", "b Deferred", "c Deferred", "d Deferred"]);
+        bench.Supervisor.Outages(bench.NowMs).ShouldHaveSingleItem().ShouldBe(new ModuleOutage("m", true, 0, "down", 0, 0));
+    }
+
+    [Fact]
+    public void A_failure_is_final_after_a_later_success_or_when_no_evidence_is_left()
+    {
+        var slow = bench.Begin("slow");
+        bench.Fail("a");
+        bench.Advance(60_000);
+        bench.Outcomes.ShouldBeEmpty();
+        bench.End(slow, Result("{}"));
+        bench.Fail("b");
+        bench.Advance(2_900);
+        bench.Outcomes.ShouldBe(["a Error", "slow Result"]);
+        bench.Advance(100);
+        bench.Outcomes[^1].ShouldBe("b Error");
+    }
+
+    [Fact]
+    public void Stations_whose_previous_call_failed_suspend_nothing_but_make_the_module_failing()
+    {
+        foreach (var station in (string[])["a", "b", "c", "d"]) bench.End(bench.Begin(station, hasWorked: false), Error("broken"));
+        bench.Outcomes.ShouldBe(["a Error", "b Error", "c Error", "d Error"]);
+        bench.Supervisor.Outages(bench.NowMs).ShouldHaveSingleItem().ShouldBe(new ModuleOutage("m", false, 0, "broken", 0, 4));
+        bench.End(bench.Begin("a"), Nothing);
+        bench.Supervisor.Outages(bench.NowMs).ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void The_failures_on_other_nodes_count()
+    {
+        bench.Fail("a");
+        bench.Supervisor.Handle(new ReportEvidence(new FailureEvidence { Node = "here", Module = "m", Stations = 2 }), bench.NowMs);
+        bench.IsSuspended.ShouldBeFalse("the node's own evidence has returned");
+        bench.Supervisor.Handle(new ReportEvidence(new FailureEvidence { Node = "other", Module = "m", Stations = 2 }), bench.NowMs);
+        bench.IsSuspended.ShouldBeTrue();
+        bench.Advance(41_000);
+        bench.Events[^1].ShouldBeOfType<SuspensionEnded>().Cause.ShouldBe(SuspensionEnd.NoEvidence);
+    }
+
+    [Fact]
+    public void Probes_alternate_and_their_intervals_grow_to_ten_seconds()
+    {
+        bench.Offer = kind => bench.NewCall($"{kind}");
+        bench.ProbeOutcome = Error("down");
+        bench.Fail("a", "b", "c");
+        bench.Advance(36_000);
+        bench.Started.Select(probe => $"{probe.AtMs / 1_000} {probe.Call.Input.Station}")
+            .ShouldBe(["1 Oldest", "3 Newest", "7 Oldest", "15 Newest", "25 Oldest", "35 Newest"]);
+
+        bench.ProbeOutcome = Result("{}");
+        bench.Supervisor.CodeReplaced("m", bench.NowMs);
+        bench.Advance(50);
+        bench.IsSuspended.ShouldBeFalse();
+    }
+
+    [Fact]
+    public void The_oldest_call_does_not_run_again_after_it_has_succeeded_as_a_probe()
+    {
+        var oldest = bench.NewCall("a");
+        (bench.Offer, bench.ProbeOutcome) = (_ => oldest, Result("{}"));
+        bench.Fail("a", "b", "c");
+        bench.Advance(1_100);
+        bench.Supervisor.Admit(oldest with { }).ShouldBeFalse();
+        bench.Outcomes[^1].ShouldBe("a Result");
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_repeated_call_of_the_same_record_tells_bad_stations_from_an_outage(bool succeedsAgain)
+    {
+        bench.End(bench.Begin("good"), Result("{}"));
+        bench.Fail("a", "b", "c");
+        var control = bench.Started.ShouldHaveSingleItem().Call;
+        control.Input.Station.ShouldBe("good");
+        bench.Supervisor.Admit(bench.NewCall("good")).ShouldBeFalse("the calls of a station must not overlap");
+        bench.End(control, succeedsAgain ? Result("{}") : Error("down"));
+        bench.IsSuspended.ShouldBe(!succeedsAgain);
+        bench.Outcomes.Skip(1).ShouldAllBe(outcome => outcome.EndsWith(succeedsAgain ? "Error" : "Deferred", StringComparison.Ordinal));
+        (bench.Outcomes.Count, bench.Started.Count).ShouldBe((4, 2));
+    }
+
+    [Fact]
+    public void A_success_for_an_older_record_does_not_prove_that_the_module_can_process_the_new_ones()
+    {
+        bench.End(bench.Begin("good", recordMs: 99), Result("{}"));
+        bench.Fail("a", "b", "c");
+        (bench.IsSuspended, bench.Started.Count).ShouldBe((true, 0));
+    }
+
+    [Fact]
+    public void Only_paused_reading_counts_towards_maxPause_and_the_lost_calls_are_reported()
+    {
+        var limited = new SupervisorBench("\"retries\": 0, \"maxPause\": \"5s\"");
+        limited.Fail("a", "b", "c");
+        limited.Advance(600_000);
+        limited.IsPaused = true;
+        limited.Advance(4_000);
+        limited.IsSuspended.ShouldBeTrue();
+        limited.Advance(2_100);
+        limited.Events[^1].ShouldBeOfType<SuspensionEnded>().Cause.ShouldBe(SuspensionEnd.MaxPause);
+
+        foreach (var recordMs in (long[])[300, 200, 400, 250]) limited.End(limited.Begin($"S{recordMs}", recordMs), Error("down"));
+        limited.Advance(10_000);
+        limited.End(limited.Begin("a"), Result("{}"));
+        limited.Events.OfType<CallsLost>().ShouldBe([new CallsLost("m", 4, 200, 400, false), new CallsLost("m", 4, 200, 400, true)]);
+        limited.End(limited.Begin("a", 500), Error("down") with { IsUnloadable = true });
+        limited.IsSuspended.ShouldBeTrue("the success has ended the period in which calls fail");
+    }
+
+    [Fact]
+    public void With_maxPause_0_calls_fail_at_once()
+    {
+        var never = new SupervisorBench("\"retries\": 0, \"maxPause\": 0");
+        never.Fail("a", "b", "c");
+        never.End(never.Begin("d"), Error("no code") with { IsUnloadable = true });
+        never.Outcomes.ShouldBe(["a Error", "b Error", "c Error", "d Error"]);
+        never.Supervisor.Outages(never.NowMs).ShouldHaveSingleItem().IsSuspended.ShouldBeFalse();
+    }
+
+    [Fact]
+    public void Unloadable_code_that_has_never_worked_waits_only_until_reading_pauses()
+    {
+        bench.HasWorked = false;
+        bench.End(bench.Begin("a", hasWorked: false), Error("no code") with { IsUnloadable = true });
+        bench.Advance(100_000);
+        bench.IsSuspended.ShouldBeTrue();
+        bench.IsPaused = true;
+        bench.Advance(2_100);
+        bench.Events[^1].ShouldBeOfType<SuspensionEnded>().Cause.ShouldBe(SuspensionEnd.NeverWorked);
+    }
+
+    [Fact]
+    public void A_call_of_replaced_code_is_repeated_if_it_fails_and_blocks_nothing()
+    {
+        var (fails, hangs, succeeds) = (bench.Begin("fails"), bench.Begin("hangs"), bench.Begin("succeeds"));
+        bench.Supervisor.CodeReplaced("m", bench.NowMs);
+        bench.End(fails, Error("old"));
+        bench.End(hangs, TimedOut, releases: false);
+        bench.End(succeeds, Result("{}"));
+        bench.Outcomes.ShouldBe(["fails Deferred", "hangs Deferred", "succeeds Result"]);
+        bench.Messages.OfType<CallReturned>().ShouldAllBe(returned => returned.Releases);
+    }
+
+    [Fact]
+    public void A_rollback_does_not_wait_for_the_calls_of_code_that_has_never_succeeded()
+    {
+        bench.Supervisor.CodeReplaced("m", bench.NowMs);
+        var hangs = bench.Begin("hangs");
+        bench.Messages.ShouldHaveSingleItem().ShouldBe(new CallDoubted(hangs.Id, HasEnded: false));
+        bench.Supervisor.CodeReplaced("m", bench.NowMs);
+        bench.End(hangs, TimedOut, releases: false);
+        bench.Outcomes.ShouldBe(["hangs Deferred"]);
+    }
+}

@@ -1,0 +1,96 @@
+using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Nodes;
+using static Analytics.Actors.Tests.Core.CoreNode;
+using static Analytics.Actors.Tests.Core.SmallPipelines;
+
+namespace Analytics.Actors.Tests.Core.Suspensions;
+
+/// <summary>Tests what the shards do with the calls of a suspended module.</summary>
+public class SuspendedShardTests
+{
+    private static readonly ModuleSuspended Suspend = new("m");
+    private static readonly ModuleResumed Resume = new("m", RestoresAttempts: true);
+
+    [Fact]
+    public void A_checkpoint_writes_the_input_of_a_held_call_once_and_a_new_owner_passes_it_on_unchanged()
+    {
+        var pipeline = OneModule("\"coalesce\": \"every\"", "\"window\": 50");
+        var (held, live) = (new CoreNode(pipeline, new CoreNodeOptions { Shards = 2 }), new CoreNode(pipeline));
+        foreach (var node in (CoreNode[])[held, live]) node.Module("m", _ => Result("{}"));
+        held.Send(new CallRowsAllowed());
+        held.Send(Suspend);
+        foreach (var value in Enumerable.Range(1_000_000, 100))
+            foreach (var node in (CoreNode[])[held, live]) node.Produce(Meters, Values(value, "S1", "S2", "S3"));
+
+        var rows = held.Checkpoints.SelectMany(checkpoint => checkpoint.Entities).ToList();
+        var callRows = rows.Where(row => row.Kind == EntityKind.Call).ToList();
+        callRows.Count.ShouldBeGreaterThanOrEqualTo(3 * 99);
+        callRows.Select(row => row.Key).ShouldBeUnique();
+        rows.Last(row => row.Kind == EntityKind.Station).State!.Length.ShouldBeLessThan(100 * 12);
+
+        held.Crash();
+        held.Rewrite(3).ShouldBeEmpty();
+        held.Start();
+        held.Run();
+        static IEnumerable<string> Inputs(CoreNode node) => node.Calls.OrderBy(call => call.Station).Select(call => $"{call.Station} {call.Input["value"]}");
+        Inputs(held).ShouldBe(Inputs(live));
+        held.Checkpoints.SelectMany(checkpoint => checkpoint.Entities).Where(row => row is { Kind: EntityKind.Call, State: null })
+            .Select(row => row.Key).ShouldBe(callRows.Select(row => row.Key), ignoreOrder: true);
+    }
+
+    [Fact]
+    public void No_call_has_a_row_while_an_earlier_release_may_take_over()
+    {
+        var node = new CoreNode(OneModule("\"coalesce\": \"every\""));
+        node.Send(Suspend);
+        for (var value = 0; value < 10; value++) node.Produce(Meters, Values(value, "S1"));
+        node.Checkpoints.ShouldAllBe(checkpoint => !checkpoint.UsesCallRows && checkpoint.Entities.All(row => row.Kind != EntityKind.Call));
+    }
+
+    [Fact]
+    public void Crashes_during_a_suspension_use_no_attempts()
+    {
+        var node = new CoreNode(OneModule("\"retries\": 0")).Hold("m");
+        node.Produce(Meters, Values(1, "S1"));
+        for (var crash = 0; crash < 4; crash++)
+        {
+            node.Send(Suspend);
+            node.Complete("m", "S1", CallOutcome.Deferred);
+            node.Advance(10_000);
+            node.Restart();
+        }
+
+        node.Calls.Select(call => call.Call.Id.Attempt).ShouldBe([1, 1, 1, 1, 1]);
+        node.Complete("m", "S1", Result("{}"));
+        ((int)node.Upload("m")["revision"]!).ShouldBe(1);
+    }
+
+    [Fact]
+    public void A_dependent_that_another_topic_triggers_waits_for_the_held_result()
+    {
+        var node = new CoreNode(With("""
+            "m": { "topics": ["METERS"] },
+            "reader": { "topics": ["PARAMS"], "dependsOn": ["m"], "trigger": { "event": ["PARAMS"] } }
+            """)).Module("m", call => Result($$"""{"seen":{{call.Input["value"]}}}""")).Module("reader", _ => Result("{}"));
+        node.Produce(Meters, Values(1, "S1"));
+        node.Send(Suspend);
+        node.Produce(Meters, Values(2, "S1"));
+        node.Produce(Params, """[{"stationId":"S1","capacity":7}]""");
+        node.Produce(Meters, Values(3, "S1"));
+        node.Advance(60_000);
+        node.Send(Resume);
+        ((int)node.Calls.Single(call => call.Module == "reader").Input["seen"]!).ShouldBe(2);
+        ((int)node.Upload("reader")["revision"]!).ShouldBe(1);
+    }
+
+    [Fact]
+    public void Whether_a_station_has_worked_survives_a_restart()
+    {
+        var node = new CoreNode(OneModule("\"retries\": 0")).Module("m", call => call.Station == "bad" ? Error("bad") : Result("{}"));
+        node.Produce(Meters, Values(1, "good", "bad"));
+        node.Restart();
+        node.Produce(Meters, Values(2, "good", "bad", "new"));
+        node.Calls.Where(call => call.Call.HasWorked).Select(call => call.Station).ShouldBe(["good"]);
+    }
+}
