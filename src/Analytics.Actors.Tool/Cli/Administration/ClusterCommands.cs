@@ -123,14 +123,15 @@ internal sealed class ClusterCommands(CliContext context)
         var nodeProblems = lines.Where(line => Text(line!["status"]) is var status && status is not ("healthy" or "-")
             && !(status == Unreachable && absent.Exists(node => node.Node == Text(line["node"]))))
             .SelectMany(line =>
-                (line!["problems"] is JsonArray { Count: > 0 } problems
-                    ? problems.Select(Text)
+                (line!["problems"] is JsonArray { Count: > 0 }
+                    ? OutageView.OtherProblems(line).Select(problem => Text(problem))
                     : [Text(line["status"])]).Select(problem => (Node: Text(line["node"]), Problem: problem)));
         // A cause that all nodes share is one reason. Problems that make a node unhealthy come first, because they probably cause the
         // others.
         var causes = GroupByCause(nodeProblems)
             .ToLookup(reason => reason.Nodes.Any(node => statuses[node] == "unhealthy"), reason => reason.Text);
-        List<string> reasons = [.. causes[true], .. absent.Select(node => $"{node.Node}: {node.Why}"), .. causes[false]];
+        var outages = OutageView.Merge(lines.SelectMany(OutageView.In)).Select(outage => Visible(outage.Text));
+        List<string> reasons = [.. causes[true], .. absent.Select(node => $"{node.Node}: {node.Why}"), .. outages, .. causes[false]];
 
         var count = lines.Max(line => (int)Number(line!["shard_count"]));
         var owned = lines.SelectMany(line => line!["shards"] as JsonArray ?? []).Select(shard => (int)Number(shard)).ToHashSet();
@@ -191,12 +192,15 @@ internal sealed class ClusterCommands(CliContext context)
                 + $"If it will not return, run \"analytics cluster down {Text(node["node"])}\"."
         : IsUnreachable(node) ? $"Other nodes cannot reach this node at {node["member_address"]}." : null;
 
+    // A message about stations counts only those of its node, so it must not stand for the messages of other nodes.
     private static IEnumerable<(IReadOnlyList<string> Nodes, string Text)> GroupByCause(IEnumerable<(string Node, string Text)> messages) =>
-        ProblemGroups.Group(messages, one => one.Text).Select(alike =>
-        {
-            IReadOnlyList<string> nodes = [.. alike.Select(one => one.Node).Distinct()];
-            return (nodes, $"{string.Join(", ", nodes)}: {alike[0].Text}");
-        });
+        ProblemGroups.Group(messages, one => one.Text)
+            .SelectMany(alike => alike.GroupBy(one => one.Text.Contains("Run: analytics station", StringComparison.Ordinal) ? one.Text : ""))
+            .Select(alike =>
+            {
+                IReadOnlyList<string> nodes = [.. alike.Select(one => one.Node).Distinct()];
+                return (nodes, $"{string.Join(", ", nodes)}: {alike.First().Text}");
+            });
 
     private static string Shards(List<int> orphans, int count) =>
         orphans.Count == count ? $"all {count} shards"

@@ -10,7 +10,7 @@ using static Analytics.Actors.Tool.Terminal.Tables;
 
 namespace Analytics.Actors.Tool.Cli.Administration;
 
-/// <summary>The <c>modules list, try, new, reload</c> commands, for module authors and operators.</summary>
+/// <summary>The <c>modules list, try, new, reload, skip</c> commands, for module authors and operators.</summary>
 internal sealed class ModuleCommands(CliContext context)
 {
     private const string Root = "/api/v1";
@@ -19,9 +19,9 @@ internal sealed class ModuleCommands(CliContext context)
 
     public Command Command()
     {
-        var command = new Command("modules", "Create, try, list and reload analysis modules.")
+        var command = new Command("modules", "Create, try, list, reload and skip analysis modules.")
         {
-            List(), new TryCommand(context).Command(), New(), Reload(),
+            List(), new TryCommand(context).Command(), New(), Reload(), Skip(),
         };
         HelpWithExamples.AddTo(command, """
             Examples:
@@ -46,6 +46,8 @@ internal sealed class ModuleCommands(CliContext context)
 
             The version is a hash of the module's code, files and settings. All nodes should report the same version.
             A row named MODULE.handler shows the module's batch handler.
+            The calls of a SUSPENDED module wait until it works again. The calls of a FAILING module lose their results.
+            The "memory" column is the memory of the module's worker processes on all nodes.
             The "mean" column is the mean duration of a call since the nodes started.
             A second table compares each module that declares a "forecast" with the measured values. Its skill is relative to the better of
             the baselines "same time yesterday" and "always zero".
@@ -57,16 +59,18 @@ internal sealed class ModuleCommands(CliContext context)
     {
         var lines = modules.AsArray().SelectMany(module => WithHandler(module!)).ToList();
         var problems = lines.SelectMany(
-            module => (module["problems"] as JsonArray ?? []).Select(problem => $"{module["module"]} on {problem}")).ToList();
+            module => OutagesOf(module).Select(outage => outage.Text)
+                .Concat((module["problems"] as JsonArray ?? []).Select(problem => $"{module["module"]} on {problem}"))).ToList();
         var table = Render(
-            ["module", "state", "code…", "?version…", "?>processes", ">calls", ">errors", "?>running", "?>waiting", ">mean"],
+            ["module", "state", "code…", "?version…", "?>processes", "?>memory", ">calls", ">errors", "?>running", "?>waiting", ">mean"],
             lines.Select(module => (IReadOnlyList<string>)
             [
                 Text(module["module"]), State(module), module["code"]?.ToString() ?? (IsTrue(module["installed"]) ? "built-in" : "-"),
                 module["versions"] is JsonObject { Count: > 0 } versions
                     ? string.Join(", ", versions.Select(version => versions.Count == 1 ? version.Key : $"{version.Key} on {version.Value}"))
                     : "-",
-                Text(module["processes"]), Count(Calls(module).Sum()), Count(Calls(module, "error", "timeout").Sum()),
+                Text(module["processes"]), Number(module["memory_bytes"]) is > 0 and var bytes ? $"{Count(Math.Round(bytes / (1 << 20)))} MB" : "-",
+                Count(Calls(module).Sum()), Count(Calls(module, "error", "timeout").Sum()),
                 Text(module["calls_running"]),
                 Text(module["calls_waiting"]),
                 Calls(module).Sum() is > 0 and var calls ? CallDuration(Number(module["call_seconds"]) * 1000 / calls) : "-",
@@ -87,6 +91,7 @@ internal sealed class ModuleCommands(CliContext context)
         if (module["handler"]?.DeepClone() is not JsonObject handler) yield break;
         var problems = handler["problems"] as JsonObject ?? [];
         handler["module"] = $"{module["module"]}.handler";
+        handler[OutageView.Field] = module[OutageView.Field]?.DeepClone();
         handler["enabled"] = IsTrue(module["enabled"]);
         handler["installed"] = problems.Count == 0;
         handler["problems"] = new JsonArray([.. problems.Select(problem => (JsonNode)$"{problem.Key}: {problem.Value}")]);
@@ -94,7 +99,12 @@ internal sealed class ModuleCommands(CliContext context)
     }
 
     private static string State(JsonNode module) =>
-        !IsTrue(module["enabled"]) ? "disabled" : module["problems"] is JsonArray { Count: > 0 } ? "NOT RUNNING" : "running";
+        !IsTrue(module["enabled"]) ? "disabled"
+        : OutagesOf(module).Any(outage => outage.IsSuspended) ? "SUSPENDED"
+        : module["problems"] is JsonArray { Count: > 0 } ? "NOT RUNNING"
+        : OutagesOf(module).Any() ? "FAILING" : "running";
+
+    private static IEnumerable<OutageView> OutagesOf(JsonNode module) => OutageView.In(module).Where(outage => outage.Module == $"{module["module"]}");
 
     private static IEnumerable<double> Calls(JsonNode module, params string[] outcomes) =>
         (module["calls"] as JsonObject ?? []).Where(outcome => outcomes.Length == 0 || outcomes.Contains(outcome.Key))
@@ -124,6 +134,27 @@ internal sealed class ModuleCommands(CliContext context)
             DescribeReload, cancellation, response => HasReloadedAlike(response["nodes"]!.AsArray()) ? CommandRoot.Done : CommandRoot.Failed));
         return command;
     }
+
+    private Command Skip()
+    {
+        var name = new Argument<string>("NAME") { Description = "Module name, as listed by \"modules list\". It includes the module's batch handler." };
+        var by = NodeClient.By("Operator name to record in the event log.");
+        var command = new Command("skip", "End a module's suspension on every node. Its calls fail until one succeeds, so that reading continues.")
+        {
+            name, by,
+        };
+        var view = new ApiView(context, command, isWatched: false, ApiView.LoadTimeout);
+        command.SetAction((parse, cancellation) => view.ShowAsync(
+            parse,
+            (node, stop) => node.PostAsync($"{Root}/modules/skip", new JsonObject { ["module"] = parse.GetValue(name), ["by"] = parse.GetValue(by) }, stop),
+            DescribeSkip, cancellation,
+            response => response["nodes"]!.AsArray().All(node => node!["problem"] is null) ? CommandRoot.Done : CommandRoot.Failed));
+        return command;
+    }
+
+    private static string DescribeSkip(JsonNode response) => string.Join('\n', response["nodes"]!.AsArray()
+        .Select(node => Visible($"{node!["node"]}: {node["problem"]?.ToString() ?? (IsTrue(node["was_suspended"]) ? "skipped" : "was not suspended")}"))
+        .Append("Calls now fail until one succeeds. \"analytics cluster tail\" lists them with the command that restores their results."));
 
     private static bool HasReloadedAlike(JsonArray nodes) => nodes.All(node => node!["problem"] is null) && NodesByVersion(nodes).Count <= 1;
 
