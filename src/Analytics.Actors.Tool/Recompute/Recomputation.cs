@@ -40,7 +40,7 @@ internal static class Recomputation
     }
 
     // Without this check, a dependency without code would yield plausible results from incomplete inputs.
-    private static async Task RequireCodeAsync(string name, IModule? loaded, CodeOptions code, CancellationToken cancellation)
+    public static async Task RequireCodeAsync(string name, IModule? loaded, CodeOptions code, CancellationToken cancellation)
     {
         var reason = loaded is null ? "The pipeline specifies no \"code\" for it, and it is not a built-in module."
             : await LocalModules.LoadFailureAsync(loaded, cancellation).ConfigureAwait(false);

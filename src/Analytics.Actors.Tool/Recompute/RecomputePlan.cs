@@ -34,14 +34,22 @@ internal sealed class RecomputePlan
 
     /// <param name="existing">The records of the output topic, each partition in offset order.</param>
     /// <param name="outcomesInMemory">The comparison takes several passes if there are more outcomes than this.</param>
+    /// <param name="withHandler">True if the uploads are published as the payloads of a batch handler.</param>
     public static RecomputePlan Of(
-        string module, RecomputeSpool<SpooledUpload> uploads, IEnumerable<FetchedRecord> existing, int outcomesInMemory = 500_000)
+        string module, RecomputeSpool<SpooledUpload> uploads, IEnumerable<FetchedRecord> existing, int outcomesInMemory = 500_000, bool withHandler = false)
     {
         using var published = NewSpool();
         using var computed = NewSpool();
         var highest = LiveRevisionMax;
         foreach (var fetched in existing)
         {
+            if (PayloadMark.Parse(fetched.Header(PayloadMark.Header)) is { } mark && fetched.Header(Header.Batch) is { } batch)
+            {
+                if (mark.Revision < RevisionMax) highest = Math.Max(highest, mark.Revision);
+                Add(published, -1, batch, mark);
+                continue;
+            }
+
             if (RecomputedUpload.Read(fetched.Record.Value.Span) is not { } upload || upload.Module != module) continue;
             if (upload.Revision < RevisionMax) highest = Math.Max(highest, upload.Revision);
             if (fetched.Header(Header.Recomputed) == "true"
@@ -49,7 +57,13 @@ internal sealed class RecomputePlan
                 Add(published, -1, id, upload);
         }
 
-        foreach (var (index, upload) in uploads.Read().Index()) Add(computed, index, upload.Id, RecomputedUpload.Read(upload.Json)!);
+        foreach (var (index, spooled) in uploads.Read().Index())
+        {
+            var upload = RecomputedUpload.Read(spooled.Json)!;
+            if (withHandler) Add(computed, index, spooled.Id, PayloadMark.Of(upload, 0));
+            else Add(computed, index, spooled.Id, upload);
+        }
+
         var selected = new BitArray(uploads.Count);
         var passes = (ulong)(((long)published.Count + computed.Count) / outcomesInMemory + 1);
         for (var pass = 0UL; pass < passes; pass++) Select(published, computed, outcome => outcome.Batch % passes == pass, selected);
@@ -98,6 +112,9 @@ internal sealed class RecomputePlan
         foreach (var (station, digest) in upload.Outcomes())
             spool.Add(new Outcome(index, batch, RecomputedUpload.Hash($"{id}\n{station}"), digest));
     }
+
+    private static void Add(RecomputeSpool<Outcome> spool, int index, string id, PayloadMark mark) =>
+        spool.Add(new Outcome(index, RecomputedUpload.Hash(id), RecomputedUpload.Hash($"{id}\n{mark.Stations}"), mark.Digest));
 
     private static RecomputeSpool<Outcome> NewSpool() => new(
         (writer, outcome) =>

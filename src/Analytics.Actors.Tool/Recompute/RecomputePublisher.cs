@@ -13,12 +13,12 @@ using Analytics.Actors.Tool.Topics;
 namespace Analytics.Actors.Tool.Recompute;
 
 /// <summary>Produces recomputed uploads to a module's output topic, in order and with a bounded number in flight.</summary>
-internal sealed class RecomputePublisher(KafkaTarget target, RecomputeRequest request, TextWriter error)
+internal sealed class RecomputePublisher(KafkaTarget target, RecomputeRequest request, TextWriter error, RecomputeHandler? handler = null)
 {
     private const int InFlightMax = 2_000, InFlightBytesMax = 16 * 1024 * 1024, BatchBytesMax = 1_000_000;
 
     // Covers the headers that only recomputed uploads have.
-    private const int HeaderBytes = 64;
+    private const int HeaderBytes = 64, MarkBytes = 72;
 
     // An upload is written after its record has arrived, but the clocks of producers and nodes differ.
     private const long ClockMarginMs = 24 * 3_600_000;
@@ -34,6 +34,8 @@ internal sealed class RecomputePublisher(KafkaTarget target, RecomputeRequest re
 
     /// <summary>The number of uploads that exceed the size limit.</summary>
     public int TooLarge { get; private set; }
+
+    public RecomputeHandler? Handler => handler;
 
     private string Topic => request.Module.OutputTopic;
 
@@ -51,7 +53,7 @@ internal sealed class RecomputePublisher(KafkaTarget target, RecomputeRequest re
             RecordBytesMax = target.Kafka.MaxRecordBytes,
             TopicBytesMax = limits,
         };
-        uploadBytesMax = settings.UploadBytesMax(Topic) - HeaderBytes;
+        uploadBytesMax = settings.UploadBytesMax(Topic) - HeaderBytes - (handler is null ? 0 : MarkBytes);
     }
 
     /// <summary>Reads the output topic from the start of the range, and compares it with the uploads.</summary>
@@ -77,7 +79,7 @@ internal sealed class RecomputePublisher(KafkaTarget target, RecomputeRequest re
                 read++;
                 progress.Report(describe);
                 return record;
-            }));
+            }), withHandler: handler is not null);
         }
         finally
         {
@@ -104,7 +106,10 @@ internal sealed class RecomputePublisher(KafkaTarget target, RecomputeRequest re
                 cancellation.ThrowIfCancellationRequested();
                 if (!plan.IsSelected(index)) continue;
                 var upload = RecomputedUpload.Read(spooled.Json)!;
-                var value = upload.Write(new UploadChanges(Revision: plan.RevisionOf(upload.Revision)));
+                var revision = plan.RevisionOf(upload.Revision);
+                var value = upload.Write(new UploadChanges(Revision: revision));
+                if (handler is not null) value = await handler.CallAsync(upload.Key, value, time, cancellation).ConfigureAwait(false);
+                if (value is null) continue;
                 var key = Encoding.UTF8.GetBytes(upload.Key);
                 if (value.Length + key.Length + Encoding.UTF8.GetByteCount(spooled.Id) > uploadBytesMax)
                 {
@@ -119,6 +124,7 @@ internal sealed class RecomputePublisher(KafkaTarget target, RecomputeRequest re
                     new(Header.Origin, Encoding.UTF8.GetBytes(origin.ToString())), new(Header.Recomputed, "true"u8.ToArray()),
                     new(upload.BatchHeader is null ? RecomputedUpload.ResultIdHeader : Header.Batch, Encoding.UTF8.GetBytes(spooled.Id)),
                 ];
+                if (handler is not null) headers = [.. headers, new(PayloadMark.Header, Encoding.UTF8.GetBytes($"{PayloadMark.Of(upload, revision)}"))];
                 var sent = new TaskCompletionSource<SendOutcome>(TaskCreationOptions.RunContinuationsAsynchronously);
                 // With the time of the original upload, retention would remove the record early, or the broker would refuse it.
                 producer.Send(

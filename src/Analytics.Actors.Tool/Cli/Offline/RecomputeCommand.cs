@@ -27,6 +27,10 @@ internal sealed class RecomputeCommand
     };
     private readonly Option<bool> publish = new(
         "--publish") { Description = "Publish the uploads to the module's output topic, after a confirmation." };
+    private readonly Option<bool> withHandler = new("--with-handler")
+    {
+        Description = "With --publish, call the module's batch handler on this machine for each upload, and publish its payloads.",
+    };
     private readonly Option<bool> yes = ApiView.YesOption();
     private readonly CliContext context;
     private readonly KafkaTargetOptions kafka;
@@ -38,7 +42,7 @@ internal sealed class RecomputeCommand
         times.Since.Required = true;
         command = new Command("recompute", "Compute a module's past results again with the current code, each from the windows as they were then.")
         {
-            module, times.Since, times.Until, station, file, publish, yes,
+            module, times.Since, times.Until, station, file, publish, withHandler, yes,
         };
         kafka = new KafkaTargetOptions(command);
     }
@@ -74,9 +78,12 @@ internal sealed class RecomputeCommand
             source.Select([parse.GetValue(module)!]), target.PipelineVersion, parse.GetValue(module)!, range.SinceMs!.Value,
             Math.Min(range.UntilMs ?? long.MaxValue, nowMs + 1),
             parse.GetValue(station) is { } id ? StationIds.InCase(id, target.Pipeline.IdCase) : null);
-        if (target.Pipeline.Modules[request.Name].Handler is not null)
-            await ExplainHandlerAsync(request, parse.GetValue(publish), error).ConfigureAwait(false);
-        var publisher = parse.GetValue(publish) ? new RecomputePublisher(target, request, error) : null;
+        var hasHandler = target.Pipeline.Modules[request.Name].Handler is not null;
+        if (parse.GetValue(withHandler) && !hasHandler) throw new BadArgumentsException($"--with-handler: Module {request.Name} has no batch handler.");
+        if (hasHandler && !parse.GetValue(withHandler)) await ExplainHandlerAsync(request, parse.GetValue(publish), error).ConfigureAwait(false);
+        await using var handler = parse.GetValue(withHandler)
+            ? await RecomputeHandler.LoadAsync(target, request.Name, error, cancellation).ConfigureAwait(false) : null;
+        var publisher = parse.GetValue(publish) ? new RecomputePublisher(target, request, error, handler) : null;
         if (publisher is not null) await publisher.PrepareAsync(cancellation).ConfigureAwait(false);
 
         using var uploads = SpooledUpload.NewSpool();
@@ -103,7 +110,8 @@ internal sealed class RecomputeCommand
     private static Task ExplainHandlerAsync(RecomputeRequest request, bool publishes, TextWriter error) => publishes
         ? throw new BadArgumentsException(
             $"--publish: Module {request.Name} has a batch handler, so {request.Module.OutputTopic} contains custom payloads. Its consumers could mistake "
-            + "a recomputed payload for a current one. Use --out FILE to get the recomputed results that the handler would receive.")
+            + "a recomputed payload for a current one. Add --with-handler to publish the handler's payloads, "
+            + "or use --out FILE to get the recomputed results that the handler would receive.")
         : error.WriteLineAsync(
             $"Note: The batch handler of {request.Name} is not called. The output has the results in the standard upload format.");
 
@@ -112,6 +120,7 @@ internal sealed class RecomputeCommand
     {
         var path = parse.GetValue(file);
         if (parse.GetValue(publish) == (path is not null)) throw new BadArgumentsException("Pass either --out FILE or --publish.");
+        if (path is not null && parse.GetValue(withHandler)) throw new BadArgumentsException("--with-handler needs --publish instead of --out.");
         if (path is null && !parse.GetValue(yes) && !context.IsInteractive)
             throw new BadArgumentsException(
                 "--publish writes to the module's output topic, and there is no terminal to ask. Add --yes to confirm.");
@@ -157,7 +166,8 @@ internal sealed class RecomputeCommand
         }
 
         var intent =
-            $"{Count(count, "upload")} will be published to {topic} with revision {plan.Revision}. Published uploads cannot be withdrawn.";
+            $"{Count(count, "upload")} will be published to {topic} with revision {plan.Revision}. Published uploads cannot be withdrawn."
+            + (publisher.Handler is null ? "" : " The batch handler runs once for each, with its side effects.");
         await output.WriteAsync($"{intent}\n{(parse.GetValue(yes) ? "" : "Continue? [y/N] ")}").ConfigureAwait(false);
         await output.FlushAsync(cancellation).ConfigureAwait(false);
         if (!parse.GetValue(yes))
@@ -179,7 +189,15 @@ internal sealed class RecomputeCommand
         }
 
         await output.WriteLineAsync($"Published {Count(publisher.Published, "upload")} to {topic}.").ConfigureAwait(false);
-        if (publisher.TooLarge == 0) return CommandRoot.Done;
+        if (publisher.Handler is { WithoutPayload: > 0 and var empty })
+            await output.WriteLineAsync($"The handler returned no payload for {Count(empty, "upload")}.").ConfigureAwait(false);
+        if (publisher.Handler is { Failed: ( > 0 and var failed, var reason) })
+        {
+            await error.WriteLineAsync($"The handler failed for {Count(failed, "upload")}, last: {Tables.Visible(reason!)}\nFix it, and repeat the command.")
+                .ConfigureAwait(false);
+        }
+
+        if (publisher.TooLarge == 0) return publisher.Handler is { Failed.Count: > 0 } ? CommandRoot.Failed : CommandRoot.Done;
         await error.WriteLineAsync($"Not published because of the size limit: {Count(publisher.TooLarge, "upload")}.")
             .ConfigureAwait(false);
         return CommandRoot.Failed;

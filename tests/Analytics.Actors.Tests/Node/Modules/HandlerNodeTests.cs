@@ -113,9 +113,14 @@ public sealed class HandlerNodeTests : IAsyncLifetime
         File.Delete(cluster.PathOf("modules/upload.py"));
         await cluster.StartNodeAsync();
         await SendAsync("""[{"stationId":"S1","kw":1}]""");
-        await Node.WaitUntilAsync("a dead letter", async () => (await Node.ReadAsync("/api/v1/dead-letters?reason=handler-failed")).AsArray().Count == 1);
+        await Node.Log.WaitFor("ModuleSuspended");
         (await Node.GetAsync("/health")).Body.ToJsonString().ShouldContain("Module m.handler is not running: upload.py was not found");
         (await CommandRun.AtAsync(Node, "modules", "list")).Output.ShouldContain("- m.handler on node-1: upload.py was not found");
+
+        await File.WriteAllTextAsync(cluster.PathOf("modules/upload.py"), Handler);
+        (await CommandRun.AtAsync(Node, "modules", "reload", "m")).Code.ShouldBe(0);
+        (await UploadAsync()).ShouldBe("""{"kwByStation":{"S1":2},"without":[]}""");
+        (await Node.ReadAsync("/api/v1/dead-letters")).AsArray().ShouldBeEmpty();
     }
 
     [Theory]
@@ -144,6 +149,29 @@ public sealed class HandlerNodeTests : IAsyncLifetime
         published.Code.ShouldBe(2);
         published.Error.ShouldContain("--publish: Module m has a batch handler");
         File.Exists(cluster.PathOf("modules/called")).ShouldBeFalse();
+    }
+
+    [Fact]
+    [Trait("Tier", "Gate")]
+    public async Task Recompute_with_the_handler_publishes_each_payload_once_and_reports_the_failures()
+    {
+        var batch = await SendAsync("""[{"stationId":"S1","kw":1}]""");
+        await SendAsync("""[{"stationId":"raises","kw":1}]""");
+        await cluster.StartNodeAsync();
+        await UploadAsync();
+        string[] command = ["recompute", "--module", "m", "--since", "1h", "--publish", "--with-handler", "--yes"];
+
+        var first = await cluster.RunAsync(command);
+        (first.Code, first.Output.Contains("Published 1 upload ", StringComparison.Ordinal)).ShouldBe((1, true), first.Output + first.Error);
+        first.Error.ShouldContain("The handler failed for 1 upload, last: ValueError: the site is unknown");
+        var payload = (await cluster.OutputsAsync("m")).Single(record => record.Header(Header.Recomputed) == "true");
+        (Encoding.UTF8.GetString(payload.Record.Value.Span), payload.Header(Header.Batch)).ShouldBe(("""{"kwByStation":{"S1":2},"without":[]}""", batch));
+
+        await File.WriteAllTextAsync(cluster.PathOf("modules/upload.py"), "def handler(batch_id, results, revision):\n    return {'revision': revision}\n");
+        var second = await cluster.RunAsync(command);
+        (second.Code, second.Output.Contains("Skipping 1 upload", StringComparison.Ordinal)).ShouldBe((0, true), second.Output + second.Error);
+        (await cluster.OutputsAsync("m")).Select(record => Encoding.UTF8.GetString(record.Record.Value.Span)).ShouldContain("""{"revision":1000002}""");
+        (await cluster.RunAsync(command)).Output.ShouldContain("There is nothing to publish.");
     }
 
     [Fact]

@@ -1,0 +1,63 @@
+using Analytics.Actors.Core.Handlers;
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Stations;
+using Analytics.Actors.Node.Modules;
+using Analytics.Actors.Node.Offline;
+using Analytics.Actors.Tool.Topics;
+using Google.Protobuf;
+
+namespace Analytics.Actors.Tool.Recompute;
+
+/// <summary>Runs a module's batch handler on this machine, for the uploads that <c>recompute --with-handler</c> publishes.</summary>
+internal sealed class RecomputeHandler(ModuleConfiguration handler, LocalModules modules) : IAsyncDisposable
+{
+    /// <summary>The number of batches for which the handler has failed, and the last error.</summary>
+    public (int Count, string? LastError) Failed { get; private set; }
+
+    /// <summary>The number of batches for which the handler has returned no payload.</summary>
+    public int WithoutPayload { get; private set; }
+
+    /// <exception cref="Node.Configuration.BadArgumentsException">The handler cannot be loaded.</exception>
+    public static async Task<RecomputeHandler> LoadAsync(KafkaTarget target, string name, TextWriter error, CancellationToken cancellation)
+    {
+        var pipeline = target.Pipeline.Modules.Keys.Where(other => other != name).Aggregate(target.Pipeline, OfflineModules.Without);
+        var handler = pipeline.Modules[name].Handler!;
+        var modules = LocalModules.Load(pipeline, target.Code, error, warn: _ => { });
+        try
+        {
+            await Recomputation.RequireCodeAsync(handler.Name, modules.ByName.GetValueOrDefault(handler.Name), target.Code, cancellation).ConfigureAwait(false);
+            return new RecomputeHandler(handler, modules);
+        }
+        catch
+        {
+            await modules.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    /// <summary>Returns the payload for an upload, or null if there is none. A failed call is retried as on a node.</summary>
+    public async Task<byte[]?> CallAsync(string batchId, byte[] upload, TimeProvider time, CancellationToken cancellation)
+    {
+        var state = new HandlerCallState
+        {
+            Module = handler.HandlerOf, OutputTopic = handler.OutputTopic, Batch = new OpenBatch { BatchId = batchId },
+            Upload = UnsafeByteOperations.UnsafeWrap(upload), CreatedMs = time.GetUtcNow().ToUnixTimeMilliseconds(),
+        };
+        var call = new ModuleCall(default, handler, new HandlerCall("", state, 0).ToInput());
+        var outcome = OfflineModules.Run(modules.ByName, call, cancellation);
+        for (var attempt = 1; AttemptPolicy.IsRetried(handler, attempt, outcome); attempt++)
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(handler.RetryDelayMs), time, cancellation).ConfigureAwait(false);
+            outcome = OfflineModules.Run(modules.ByName, call, cancellation);
+        }
+
+        if (outcome.Kind == CallOutcomeKind.Result) return outcome.Json.ToArray();
+        if (outcome.IsSuccess) WithoutPayload++;
+        else Failed = (Failed.Count + 1, outcome.Reason);
+        return null;
+    }
+
+    public ValueTask DisposeAsync() => modules.DisposeAsync();
+}
