@@ -7,7 +7,7 @@ namespace Analytics.Actors.Tool.Demo;
 
 /// <summary>
 /// Relaxes the demo's checks for modules that are not built in or have a batch handler, because their uploads need not name every station. The demo only
-/// requires that they were called, and reports their outcomes.
+/// requires that they were called and that not every call failed, and reports their outcomes.
 /// </summary>
 internal static class CustomModuleCheck
 {
@@ -31,10 +31,16 @@ internal static class CustomModuleCheck
                 Passed = outcomes.Sum(entry => entry.Count) >= share.ReadyStations,
                 Detail = $"{share.ReadyStations} stations ready; outcomes: {Describe(outcomes)}{help}",
             };
-        })],
+        }), .. AlwaysFailing(pipeline, calls)],
     };
 
     public static string CheckOf(ModuleReport share) => $"{share.Module} was called for the ready stations";
+
+    private static IEnumerable<LedgerCheck> AlwaysFailing(PipelineConfiguration pipeline, IReadOnlyDictionary<(string Module, string Outcome), long> calls) =>
+        from module in pipeline.Modules.Values.Concat(pipeline.Handlers)
+        let outcomes = Outcomes(calls, module.Name)
+        where outcomes.Count > 0 && outcomes.TrueForAll(entry => entry.Outcome is "error" or "timeout")
+        select new LedgerCheck($"{module.Name} had a successful call", false, $"every call failed: {Describe(outcomes)}");
 
     private static List<(string Outcome, long Count)> Outcomes(IReadOnlyDictionary<(string Module, string Outcome), long> calls, string module) =>
     [

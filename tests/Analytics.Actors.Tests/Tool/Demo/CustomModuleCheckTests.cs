@@ -38,7 +38,18 @@ public class CustomModuleCheckTests
         var lines = report.ToText().Split('\n', StringSplitOptions.TrimEntries);
         lines.ShouldContain($"peak: 10 ready stations; handler: {expected}");
         lines.ShouldContain("plain: 9 of 10 ready stations");
+        report.Verdict.ShouldBe(outcome == "result" ? "passed" : "failed");
         var modules = JsonNode.Parse(report.ToJson())!["modules"]!.AsArray();
         modules.Select(module => (string?)module!["handler_outcomes"]).ShouldBe([expected, null]);
+    }
+
+    [Theory]
+    [InlineData(0, "failed")]
+    [InlineData(1, "passed")]
+    public void The_demo_fails_if_every_call_of_a_module_fails(int successes, string verdict)
+    {
+        var calls = new Dictionary<(string, string), long> { [("plain", "error")] = 30, [("plain", "timeout")] = 2, [("plain", "nothing")] = successes };
+        var pipeline = PipelineReader.Read(Encoding.UTF8.GetBytes(Pipeline), "pipeline.json").Configuration!;
+        CustomModuleCheck.Apply(FlawlessRun.OfFleet().Report() with { Modules = [] }, pipeline, calls).Verdict.ShouldBe(verdict);
     }
 }
