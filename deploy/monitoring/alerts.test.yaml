@@ -80,6 +80,27 @@ tests:
           - exp_labels: { job: analytics, severity: page }
             exp_annotations: { summary: "Records are consumed, but no uploads are produced", command: analytics modules list }
 
+  - name: one module is suspended and another one fails
+    interval: 1m
+    input_series:
+      - { series: 'data_analysis_module_suspended{job="analytics", instance="a", module="m"}', values: 0x4 1x10 0x10 }
+      - { series: 'data_analysis_module_suspended{job="analytics", instance="b", module="m"}', values: 0x25 }
+      - { series: 'data_analysis_module_failing{job="analytics", instance="a", module="n"}', values: 1x25 }
+    alert_rule_test:
+      - alertname: AnalyticsModuleSuspended
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { job: analytics, module: m, severity: page }
+            exp_annotations: { summary: "m is suspended, and its calls wait", command: analytics modules list }
+      - alertname: AnalyticsModuleSuspended
+        eval_time: 20m
+        exp_alerts: []
+      - alertname: AnalyticsModuleFailing
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { job: analytics, module: n, severity: page }
+            exp_annotations: { summary: "n fails in every call, and its results are lost", command: analytics modules list }
+
   - name: a warm start makes progress for 30 minutes and then stalls
     interval: 1m
     input_series:

@@ -55,6 +55,22 @@ groups:
           summary: Records are consumed, but no uploads are produced
           command: analytics modules list
 
+      - alert: AnalyticsModuleSuspended
+        expr: max by (job, module) (data_analysis_module_suspended{job="analytics"}) > 0
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.module }} is suspended, and its calls wait"
+          command: analytics modules list
+
+      - alert: AnalyticsModuleFailing
+        expr: max by (job, module) (data_analysis_module_failing{job="analytics"}) > 0
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.module }} fails in every call, and its results are lost"
+          command: analytics modules list
+
       - alert: AnalyticsDeadLetters
         expr: >-
           sum by (job) (rate(data_analysis_dead_letters_total{job="analytics"}[10m]))
