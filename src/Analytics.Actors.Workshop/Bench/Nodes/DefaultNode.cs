@@ -49,6 +49,16 @@ internal sealed partial class DefaultNode : IAsyncDisposable
         return (Sum("records_fetched"), Sum("uploads"), (long)counters["checkpoints"]!, process.ProcessorSeconds());
     }
 
+    /// <summary>Sends a request to the node's API: a POST if there is a body, and otherwise a GET.</summary>
+    public async Task<JsonNode> RequestAsync(string path, JsonObject? body, CancellationToken cancellation)
+    {
+        process!.ThrowIfExited();
+        using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Post, new Uri(path, UriKind.Relative));
+        if (body is not null) request.Content = new StringContent(body.ToJsonString(), System.Text.Encoding.UTF8, "application/json");
+        using var response = await http.SendAsync(request, cancellation).ConfigureAwait(false);
+        return JsonNode.Parse(await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync(cancellation).ConfigureAwait(false))!;
+    }
+
     public Task<string> MetricsAsync(CancellationToken cancellation)
     {
         process!.ThrowIfExited();
