@@ -35,6 +35,9 @@ internal sealed class HandlerQueue(ModuleConfiguration module, CallRegister regi
         {
             var node = calls.First;
             while (node is { Value.IsSetAside: true }) node = node.Next;
+            // A revision must not overtake an earlier one of its batch.
+            for (var before = node?.Previous; before is not null; before = before.Previous)
+                if (before.Value.BatchId == node!.Value.BatchId) return null;
             return node?.Value;
         }
     }
