@@ -335,6 +335,7 @@ internal static class CheckpointStoreExtensions
         this ICheckpointStore store, ShardId shard, IReadOnlyList<string>? stations, IReadOnlyList<string>? windowKeys, CancellationToken cancellation)
     {
         var own = await store.ReadEntitiesAsync(shard, EntityKind.Station, stations, cancellation).ConfigureAwait(false);
+        // Only tests read all stations, and their rows need not be valid.
         if (stations is not null && CallRows.KeysIn(own) is [_, ..] keys)
             own = CallRows.FillIn(own, await store.ReadEntitiesAsync(shard, EntityKind.Call, keys, cancellation).ConfigureAwait(false));
         return [.. own, .. await store.ReadEntitiesAsync(shard, EntityKind.Window, windowKeys, cancellation).ConfigureAwait(false)];

@@ -193,7 +193,7 @@ internal sealed class Resharding
         {
             trigger.Id = numbers[trigger.Id];
             for (var index = 0; index < trigger.Awaits.Count; index++)
-                trigger.Awaits[index] = numbers.GetValueOrDefault(trigger.Awaits[index]);
+                trigger.Awaits[index] = Math.Sign(trigger.Awaits[index]) * numbers.GetValueOrDefault(Math.Abs(trigger.Awaits[index]));
             foreach (var captured in trigger.Topics) Keep(captured, trigger.CapturedMs, from);
         }
 

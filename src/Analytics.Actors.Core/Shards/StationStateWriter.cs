@@ -137,7 +137,7 @@ internal static class StationStateWriter
         var topics = input ? TopicsOf(trigger) : [];
         // A call's own row must stay valid when the windows change.
         for (var index = topics.Length - 1; index >= 0; index--)
-            Write(progress ? topics[index] : topics[index] with { Window = null }, forecast, state);
+            Write(topics[index], topics[index].IsSuperseded || (!progress && topics[index].Status == TopicStatus.Available), forecast, state);
         if (progress) state.Number(TriggerState.IncompleteDueMsFieldNumber, trigger.IncompleteDueMs ?? 0);
         if (input) state.Number(TriggerState.CapturedMsFieldNumber, trigger.Captured?.TimeMs ?? 0);
         if (progress) state.Number(TriggerState.AttemptsFieldNumber, trigger.Attempts);
@@ -147,7 +147,7 @@ internal static class StationStateWriter
         if (progress) state.Number(TriggerState.IdFieldNumber, trigger.Id);
     }
 
-    private static void Write(in Stations.CapturedTopic captured, ForecastConfiguration? forecast, StateWriter state)
+    private static void Write(in Stations.CapturedTopic captured, bool storesData, ForecastConfiguration? forecast, StateWriter state)
     {
         var status = captured.Status;
         var reason = captured.Reason;
@@ -157,7 +157,7 @@ internal static class StationStateWriter
         try
         {
             // Some fragments create their JSON only now.
-            if (captured is { IsSuperseded: true, Fragment: { } fragment })
+            if (storesData && captured.Fragment is { } fragment)
             {
                 json = fragment.Saved.Span;
                 filled = fragment.FilledPeriods;
@@ -173,9 +173,9 @@ internal static class StationStateWriter
         var start = state.Length;
         if (measured is not null) state.Message(SavedTopic.MeasuredFieldNumber, measured);
         if (filled is { } periods) state.OptionalNumber(SavedTopic.FilledPeriodsFieldNumber, periods);
-        state.Number(SavedTopic.AsOfMsFieldNumber, captured.IsSuperseded ? 0 : captured.Window?.AsOfMs ?? 0);
+        state.Number(SavedTopic.AsOfMsFieldNumber, storesData ? 0 : captured.Window?.AsOfMs ?? 0);
         state.Flag(SavedTopic.StaleFieldNumber, captured.IsStale);
-        state.Flag(SavedTopic.SupersededFieldNumber, captured.IsSuperseded);
+        state.Flag(SavedTopic.SupersededFieldNumber, storesData);
         state.Bytes(SavedTopic.JsonFieldNumber, json);
         state.Real(SavedTopic.AgeSecondsFieldNumber, captured.AgeSeconds);
         state.Text(SavedTopic.ReasonFieldNumber, reason);

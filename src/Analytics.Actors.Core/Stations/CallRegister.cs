@@ -139,7 +139,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
 
     public (ICallOwner Owner, Trigger Trigger)? FindRunning(CallId call) => running.Contains(call) ? pending[call.Trigger] : null;
 
-    public bool MayRunIsolated(Trigger trigger) => trigger == isolated;
+    public bool MayRunIsolated(Trigger trigger) => trigger == isolated && isolatedOutcome == IsolatedOutcome.None;
 
     public bool IsIsolated(CallId call) => call.Trigger == isolated?.Id;
 
@@ -183,7 +183,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
         RecordMs = trigger.RecordMs > 0 ? trigger.RecordMs : trigger.Batches is [.., { RecordMs: > 0 } last] ? last.RecordMs : input.TimeMs,
         HasWorked = owner.HasWorked(module.Name),
         IsRepeat = trigger.IsRepeat,
-        IsIsolated = trigger == isolated,
+        IsIsolated = MayRunIsolated(trigger),
     };
 
     /// <summary>Passes the outcome of a call to its owner and returns that owner; null if the outcome is no longer needed.</summary>
@@ -197,7 +197,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
         var (owner, trigger) = found;
         HasUnsavedProgress = true;
         if (!releases) stuck[call] = (owner, trigger.Module);
-        if (trigger == isolated) isolatedOutcome = IsolatedOutcome.Unsaved;
+        if (MayRunIsolated(trigger)) isolatedOutcome = IsolatedOutcome.Unsaved;
         owner.CallReturned(trigger, outcome, releases, nowMs);
         return owner;
     }

@@ -327,6 +327,9 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
 
     private void DataRemoved(long nowMs)
     {
+        // A row that holds only these flags would never be deleted.
+        foreach (var queue in Calls.Queues.All)
+            if (queue.HasFailed == true && Windows.IsEmpty) (queue.HasFailed, isDirty) = (null, true);
         if (Forecasts.Length > 0 && Windows.IsEmpty) StationForecast.Clear(Forecasts);
         States?.ReviewRetention(this, nowMs);
     }

@@ -20,6 +20,9 @@ internal struct StationCalls
     // Dependent modules wait this much longer for a deferred call whose code hangs, because a suspension may follow.
     private const long DeferredWaitMs = 30_000;
 
+    // Each coalesced record makes a checkpoint write all batches of the call again, and the limits count only calls.
+    private const int HeldBatchesMax = 16;
+
     private NamedItems<ModuleQueue> queues;
 
     public readonly NamedItems<ModuleQueue> Queues => queues;
@@ -102,9 +105,9 @@ internal struct StationCalls
                 else own = Inputs.WithStaleOutput(station, own, steps[dependency].Module.OutputTopic, nowMs);
             }
 
-            if (station.Context.Calls.Modules.Delayed.Count > 0 && (step.IsDirect || awaited.Count > 0))
-                AwaitDelayed(station, plan, step, pending, ref awaited, nowMs);
-            var trigger = Fire(station, step, awaited, pending, own, nowMs, ownSpan, traceParent);
+            var planned = awaited.Count;
+            if (station.Context.Calls.Modules.Delayed.Count > 0 && (step.IsDirect || planned > 0)) AwaitDelayed(station, plan, step.Module, ref awaited, nowMs);
+            var trigger = Fire(station, step, awaited, planned, pending, own, nowMs, ownSpan, traceParent);
             trigger?.RecordMs = recordMs;
             if (begun.Length > 0) begun[index] = trigger;
         }
@@ -273,7 +276,7 @@ internal struct StationCalls
                 var module = modules[queue.Name];
                 trigger.Awaits.RemoveAll(id =>
                 {
-                    if (!station.Context.Calls.TryFind(id, out var before) || !module.Topics.Contains(modules[before.Module].OutputTopic))
+                    if (!station.Context.Calls.TryFind(Math.Abs(id), out var before) || !module.Topics.Contains(modules[before.Module].OutputTopic))
                         return true;
                     before.Dependents.Add(trigger);
                     return false;
@@ -339,25 +342,21 @@ internal struct StationCalls
         queue.IsStuck && queue.WaitUntilMs <= nowMs && !station.Context.Calls.Modules.IsSuspended(queue.Name);
 
     // Without an outage, the calls of earlier records would have returned. So a step also waits for those of a dependency that this cause does not trigger.
-    private void AwaitDelayed(
-        Station station, ExecutionPlan plan, PlanStep step, ReadOnlySpan<(string Module, PendingBatch Batch)> pending, ref SmallList<Trigger> awaited,
-        long nowMs)
+    private void AwaitDelayed(Station station, ExecutionPlan plan, ModuleConfiguration module, ref SmallList<Trigger> awaited, long nowMs)
     {
-        // A call without a batch would join that of the awaited call.
-        var hasBatch = step.Module.Batch.Kind != BatchKind.Record;
-        foreach (ref readonly var entry in pending) hasBatch |= entry.Module == step.Module.Name;
         var pipeline = station.Context.Pipeline;
-        foreach (var topic in hasBatch ? step.Module.Topics : [])
+        foreach (var topic in module.Topics)
         {
-            if (pipeline.Topics[topic].OutputOf is not { } writer || step.Module.IsNotAwaited(topic) || !pipeline.IsLocalOutput(topic)) continue;
+            if (pipeline.Topics[topic].OutputOf is not { } writer || module.IsNotAwaited(topic) || !pipeline.IsLocalOutput(topic)) continue;
             if (!station.Context.Calls.Modules.Delayed.Contains(writer) || plan.Find(writer) is not null) continue;
             if (Of(writer).Last is { } last && !IsGivenUp(station, last, nowMs)) awaited.Add(last);
         }
     }
 
-    // Returns null if the module is skipped, in which case its batches immediately receive no result.
+    // Returns null if the module is skipped, in which case its batches immediately receive no result. The awaited calls after the
+    // first `planned` ones have an earlier cause.
     private Trigger? Fire(
-        Station station, PlanStep step, in SmallList<Trigger> awaited, ReadOnlySpan<(string Module, PendingBatch Batch)> pending,
+        Station station, PlanStep step, in SmallList<Trigger> awaited, int planned, ReadOnlySpan<(string Module, PendingBatch Batch)> pending,
         CapturedTopic[] pinned,
         long nowMs, EventSpan? span, string? traceParent)
     {
@@ -376,6 +375,7 @@ internal struct StationCalls
         // Earlier triggers that this cause has completed go first, because calls start in trigger order.
         CompleteWaiting(station, module, queue, nowMs);
         var trigger = module.Coalesce == CoalescePolicy.Latest ? queue.Latest : null;
+        if (trigger?.Batches.Count >= HeldBatchesMax && context.Calls.Modules.Delayed.Contains(module.Name)) trigger = null;
         if (trigger is null)
         {
             trigger = new Trigger(context.Calls.NextTrigger(), module.Name) { Span = span, IsPlanned = true };
@@ -393,10 +393,11 @@ internal struct StationCalls
         trigger.Pinned = pinned;
         trigger.Captured = null;
         trigger.IncompleteDueMs = missing.Count > 0 ? trigger.IncompleteDueMs ?? IncompleteDueMs(station, module, nowMs) : null;
-        foreach (var before in awaited)
+        for (var index = 0; index < awaited.Count; index++)
         {
-            if (trigger.Awaits.Contains(before.Id)) continue;
-            trigger.Awaits.Add(before.Id);
+            var before = awaited[index];
+            if (trigger.Awaits.Contains(before.Id) || trigger.Awaits.Contains(-before.Id)) continue;
+            trigger.Awaits.Add(index < planned ? before.Id : -before.Id);
             before.Dependents.Add(trigger);
         }
 
@@ -501,12 +502,13 @@ internal struct StationCalls
         var context = station.Context;
         foreach (var trigger in finished.Dependents)
         {
-            if (!trigger.Awaits.Remove(finished.Id)) continue;
+            var isSameCause = trigger.Awaits.Remove(finished.Id);
+            if (!isSameCause && !trigger.Awaits.Remove(-finished.Id)) continue;
             var reader = context.Modules[trigger.Module];
-            trigger.IsRequested |= isNew && context.Pipeline.Triggers(output.Name, reader);
-            Inputs.PinOutput(station, trigger, output.Name, isNew, nowMs);
+            trigger.IsRequested |= isSameCause && isNew && context.Pipeline.Triggers(output.Name, reader);
+            Inputs.PinOutput(station, trigger, output.Name, isNew || !isSameCause, nowMs);
             trigger.IsInputSaved = false;
-            if (trigger.Batches.Count == 0 && reader.Batch.Kind == BatchKind.Record && BatchAfter(output, finished, alone) is { } batch)
+            if (isSameCause && trigger.Batches.Count == 0 && reader.Batch.Kind == BatchKind.Record && BatchAfter(output, finished, alone) is { } batch)
             {
                 context.Outcomes.OpenLocalBatch(reader.Name, batch, station.Id, false, nowMs);
                 trigger.AddBatch(batch);

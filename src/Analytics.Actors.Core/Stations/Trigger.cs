@@ -27,7 +27,8 @@ internal sealed class Trigger(long id, string module)
 
     /// <summary>
     /// The ids of the triggers in the same station whose outcomes this trigger waits for. They belong to the modules that it depends on.
-    /// The data of its other topics is pinned while it waits.
+    /// The data of its other topics is pinned while it waits. A negated id is a call of an earlier cause, which an outage has delayed. That call only
+    /// supplies its output.
     /// </summary>
     public List<long> Awaits => awaits ??= [];
 

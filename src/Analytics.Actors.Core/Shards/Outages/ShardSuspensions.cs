@@ -20,7 +20,7 @@ internal sealed class ShardSuspensions(
 {
     private const long ReviewMs = 1_000;
 
-    // The shard stops catching up if no delayed call has ended for this long, in addition to the call timeout.
+    // The shard stops catching up if it makes no progress for this long, in addition to the call timeout.
     private const long StalledMs = 35_000;
 
     // The calls that arrive while the shard catches up are late too. They get another round as long as each round is this much smaller.
@@ -139,13 +139,13 @@ internal sealed class ShardSuspensions(
     {
         foreach (var call in doubted.Keys.Where(call => calls.FindRunning(call) is null).ToList()) doubted.Remove(call);
         var isBehind = recovering.Count > 0 && IsBehind;
-        if (isBehind || standings.Suspended.Count > 0) BeginRound(nowMs);
-        else if (recovering.Count > 0 && HasCaughtUp(nowMs)) recovering.Clear();
+        if (standings.Suspended.Count > 0 || (isBehind && calls.NextTriggerId > roundEnd)) BeginRound(nowMs);
+        else if (recovering.Count > 0 && ((HasCaughtUp(nowMs) && !isBehind) || IsStalled(nowMs))) recovering.Clear();
 
         standings.Delayed.Clear();
         foreach (var module in recovering.Concat(doubted.Values)) AddWithDependents(module);
         own = new DeadlineHold { Shard = outputs.Shard.Value, Modules = { standings.Delayed } };
-        if (isBehind) own.Modules.Add(DeadlineHolds.AllModules);
+        if (isBehind && recovering.Count > 0) own.Modules.Add(DeadlineHolds.AllModules);
         mustSend |= holds.Set(own, nowMs) || nowMs - sentMs >= DeadlineHolds.RenewMs;
         reviewDueMs = own.Modules.Count == 0 ? null : nowMs + ReviewMs;
     }
@@ -162,8 +162,11 @@ internal sealed class ShardSuspensions(
 
         if (count < remaining) progressMs = nowMs;
         remaining = count;
-        return nowMs - progressMs > StalledMs + (standings.Delayed.Max(name => Find(name)?.CallTimeoutMs) ?? 0);
+        return false;
     }
+
+    // A call may never return, and the batches that wait for it can pause reading themselves.
+    private bool IsStalled(long nowMs) => nowMs - progressMs > StalledMs + (standings.Delayed.Max(name => Find(name)?.CallTimeoutMs) ?? 0);
 
     private void AddWithDependents(string name)
     {

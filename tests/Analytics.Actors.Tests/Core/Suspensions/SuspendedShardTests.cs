@@ -1,6 +1,7 @@
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Core.Outputs;
 using static Analytics.Actors.Tests.Core.CoreNode;
 using static Analytics.Actors.Tests.Core.SmallPipelines;
 
@@ -82,6 +83,54 @@ public class SuspendedShardTests
         node.Send(Resume);
         ((int)node.Calls.Single(call => call.Module == "reader").Input["seen"]!).ShouldBe(2);
         ((int)node.Upload("reader")["revision"]!).ShouldBe(1);
+    }
+
+    [Fact]
+    public void A_held_call_of_an_earlier_record_neither_triggers_a_dependent_nor_makes_its_input_stale()
+    {
+        var node = new CoreNode(With("""
+            "m": { "topics": ["METERS"] }, "other": { "topics": ["PARAMS"] }, "reader": { "dependsOn": ["m", "other"], "requires": "any" }
+            """)).Module("m", _ => Result("{}")).Module("other", _ => Nothing).Module("reader", _ => Result("{}"));
+        node.Send(Suspend);
+        node.Produce(Meters, Values(1, "S1"));
+        node.Produce(Params, """[{"stationId":"S1","capacity":7}]""");
+        node.Restart();
+        node.Advance(60_000);
+        node.Calls.Count(call => call.Module == "reader").ShouldBe(1);
+    }
+
+    [Fact]
+    public void A_coalescing_module_holds_few_batches_per_call()
+    {
+        var node = new CoreNode(OneModule("\"coalesce\": \"latest\"")).Module("m", _ => Result("{}"));
+        node.Send(Suspend);
+        for (var value = 0; value < 160; value++) node.Produce(Meters, Values(value, "S1", "S2"));
+        node.Shard.Calls.PendingCount.ShouldBe(20);
+        node.Send(Resume);
+        node.Uploads("m").Count.ShouldBe(160);
+    }
+
+    [Fact]
+    public void The_deadlines_run_again_if_a_full_shard_waits_for_a_call_that_never_returns()
+    {
+        var node = new CoreNode(OneModule(), new CoreNodeOptions { Adjust = settings => settings with { CallsMax = 5 } })
+            .Module("m", call => call.Station == "hangs" ? null : Result("{}"));
+        node.Send(Suspend);
+        for (var value = 0; value < 10; value++) node.Produce(Meters, Values(value, "hangs", "S2"));
+        node.Send(Resume);
+        node.Advance(30_000);
+        node.Uploads("m").ShouldBeEmpty();
+        node.Advance(50_000);
+        node.Uploads("m").ShouldNotBeEmpty();
+    }
+
+    [Fact]
+    public void A_forgotten_station_leaves_no_row_for_its_failure()
+    {
+        var node = new CoreNode(OneModule("\"retries\": 0")).Module("m", _ => Error("bad"));
+        node.Produce(Meters, Values(1, "S1"));
+        node.Send(new StationCommandIssued(1, node.Shard.Id, node.Shard.Epoch, "S1", StationCommand.Forget, "anna"));
+        node.Checkpoints.SelectMany(checkpoint => checkpoint.Entities).Last(row => row.Kind == EntityKind.Station).State.ShouldBeNull();
     }
 
     [Fact]
