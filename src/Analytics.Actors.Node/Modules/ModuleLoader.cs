@@ -35,10 +35,12 @@ internal sealed class ModuleLoader(
     {
         lock (gate)
         {
+            // A retired module accepts no calls, so the replaced modules keep running while the new ones are created.
+            List<IModule?> replaced = [];
             // Modules may have been created with the previous code tables.
             if (modules.Count > 0 && !IsSame(codeTables, pipeline.CodeTables))
             {
-                foreach (var (_, made) in modules.Values) Retire(made);
+                replaced.AddRange(modules.Values.Select(entry => entry.Module));
                 modules.Clear();
             }
 
@@ -50,10 +52,10 @@ internal sealed class ModuleLoader(
                 var stays = earlier.Remove(module.Name, out var old) && old.Module is not MissingModule && IsSame(old.Made, module);
                 var ready = TakePrepared(module);
                 modules[module.Name] = (module, stays ? old.Module : Begin(module, ready));
-                Retire(stays ? ready?.Module : old.Module);
+                replaced.Add(stays ? ready?.Module : old.Module);
             }
 
-            foreach (var (_, gone) in earlier.Values) Retire(gone);
+            foreach (var gone in replaced.Concat(earlier.Values.Select(entry => entry.Module))) Retire(gone);
             return modules.ToDictionary(entry => entry.Key, entry => entry.Value.Module, StringComparer.Ordinal);
         }
     }
@@ -134,7 +136,7 @@ internal sealed class ModuleLoader(
     private static IEnumerable<ModuleConfiguration> WithCode(PipelineConfiguration pipeline) =>
         pipeline.Modules.Values.Concat(pipeline.Handlers).Where(module => module is { Enabled: true, Code: not null });
 
-    private static bool IsSame(
+    public static bool IsSame(
         IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> one, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> other) =>
         JsonSerializer.Serialize(one) == JsonSerializer.Serialize(other);
 
