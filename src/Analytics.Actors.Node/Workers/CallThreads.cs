@@ -182,7 +182,7 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
         }
         catch (Exception failure)
         {
-            return ModuleErrors.Outcome(failure) with { IsUnloadable = call.Code is IUnloadableModule };
+            return ModuleErrors.Outcome(failure, call.Code);
         }
     }
 
@@ -199,7 +199,7 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
         }
         catch (Exception failure)
         {
-            error = ModuleErrors.Outcome(failure) with { IsUnloadable = call.Code is IUnloadableModule };
+            error = ModuleErrors.Outcome(failure, call.Code);
         }
 
         lock (gate)

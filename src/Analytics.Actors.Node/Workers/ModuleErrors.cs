@@ -6,7 +6,8 @@ namespace Analytics.Actors.Node.Workers;
 /// <summary>Formats an exception from a C# module as one line with its source location, in the same form as errors of Python modules.</summary>
 internal static class ModuleErrors
 {
-    public static CallOutcome Outcome(Exception failure) => new(CallOutcomeKind.Error, default, Describe(failure));
+    public static CallOutcome Outcome(Exception failure, IModule? code = null) =>
+        new(CallOutcomeKind.Error, default, Describe(failure)) { IsUnloadable = code is IUnloadableModule };
 
     private static string Describe(Exception failure) => failure switch
     {

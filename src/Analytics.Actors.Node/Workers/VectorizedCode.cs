@@ -34,7 +34,7 @@ internal static class VectorizedCode
         return Array.ConvertAll(inputs, input =>
         {
             var (result, failure) = outcomes.Find(input.Station);
-            return failure is null ? CallOutcome.Of(result with { Version = version }) : ModuleErrors.Outcome(failure);
+            return failure is null ? CallOutcome.Of(result with { Version = version }) : ModuleErrors.Outcome(failure, module);
         });
     }
 
@@ -53,7 +53,7 @@ internal static class VectorizedCode
             }
             catch (Exception failure)
             {
-                outcomes[index] = ModuleErrors.Outcome(failure);
+                outcomes[index] = ModuleErrors.Outcome(failure, module);
             }
         }
 
