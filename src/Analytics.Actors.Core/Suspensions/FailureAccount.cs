@@ -8,11 +8,13 @@ internal sealed class FailureAccount(string module, ISupervisorHost host)
     // Reports of a long outage become rare, because the cluster's event log has a fixed size.
     private const long FirstReportMs = 10_000, ReportMaxMs = 300_000;
 
-    // A module counts as failing if it has had this many failed calls, no success for a while, and a recent failure.
-    private const long FailingCalls = 3, NoSuccessMs = 60_000, RecentMs = 600_000;
+    // The retries of bad stations end after the calls of the good ones, so only failures this long after the last success show an outage.
+    private const long NoSuccessMs = 60_000;
+    private const int FailingCalls = 3;
 
+    private readonly HashSet<string> stations = new(StringComparer.Ordinal);
     private long? succeededMs;
-    private long failedMs, fromMs, toMs, reportedCount, intervalMs = FirstReportMs;
+    private long fromMs, toMs, reportedCount, intervalMs = FirstReportMs;
     private bool isOutage;
 
     public long Count { get; private set; }
@@ -22,15 +24,16 @@ internal sealed class FailureAccount(string module, ISupervisorHost host)
 
     public long? DueMs { get; private set; }
 
-    public bool IsFailing(long nowMs) =>
-        Count > 0 && (isOutage || (Count >= FailingCalls && !(nowMs - succeededMs < NoSuccessMs) && nowMs - failedMs < RecentMs));
+    /// <param name="hasAllStations">False if the node may run only the bad stations of a cluster.</param>
+    public bool IsFailing(bool hasAllStations) => isOutage || (hasAllStations && succeededMs is null && Count >= FailingCalls);
 
     /// <param name="isDuringOutage">False if the failure may be the fault of its station or record.</param>
     public void Add(ModuleCall call, bool isDuringOutage, long nowMs)
     {
         if (Count++ == 0) (SinceMs, fromMs, toMs) = (nowMs, call.RecordMs, call.RecordMs);
-        (failedMs, fromMs, toMs) = (nowMs, Math.Min(fromMs, call.RecordMs), Math.Max(toMs, call.RecordMs));
-        if (isOutage || isDuringOutage) BlameOutage(nowMs);
+        (fromMs, toMs) = (Math.Min(fromMs, call.RecordMs), Math.Max(toMs, call.RecordMs));
+        if (!isOutage && !(nowMs - succeededMs < NoSuccessMs)) stations.Add(call.Input.Station);
+        if (isOutage || isDuringOutage || stations.Count >= OutageEvidence.StationsNeeded) BlameOutage(nowMs);
     }
 
     /// <summary>Attributes the counted calls to an outage.</summary>
@@ -46,6 +49,7 @@ internal sealed class FailureAccount(string module, ISupervisorHost host)
         succeededMs = nowMs;
         if (Count == 0) return;
         if (isOutage) host.Report(new CallsLost(module, Count, fromMs, toMs, IsFinal: true));
+        stations.Clear();
         (Count, reportedCount, isOutage, DueMs, intervalMs) = (0, 0, false, null, FirstReportMs);
     }
 

@@ -15,6 +15,9 @@ internal interface ISupervisorHost
     /// <summary>Ends the module's queued calls with <see cref="CallOutcome.Deferred"/>, except probes.</summary>
     void Withdraw(string module);
 
+    /// <summary>Drops or cancels calls whose outcomes are no longer needed.</summary>
+    void Cancel(IReadOnlySet<ModuleCall> calls);
+
     /// <summary>Requests <see cref="ModuleSupervisor.TimePassed"/> at this time or earlier.</summary>
     void WakeAt(long dueMs);
 

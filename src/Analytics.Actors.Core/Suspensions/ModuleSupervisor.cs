@@ -50,7 +50,9 @@ internal sealed class ModuleSupervisor(string node, ISupervisorHost host)
         foreach (var module in modules.Values) module.Account.Flush();
     }
 
-    public IReadOnlyList<ModuleOutage> Outages(long nowMs) => [.. modules.Values.Select(module => module.Describe(nowMs)).OfType<ModuleOutage>()];
+    /// <param name="hasAllStations">True if the node runs all shards.</param>
+    public IReadOnlyList<ModuleOutage> Outages(long nowMs, bool hasAllStations = false) =>
+        [.. modules.Values.Select(module => module.Describe(hasAllStations, nowMs)).OfType<ModuleOutage>()];
 
     private SupervisedModule Of(string name)
     {

@@ -18,6 +18,7 @@ internal sealed class OutageEvidence(string module, string node, ISupervisorHost
     private readonly HashSet<string> stations = new(StringComparer.Ordinal);
     private readonly Dictionary<string, (int Count, long SeenMs)> others = new(StringComparer.Ordinal);
     private int sharedCount;
+    private long sharedMs;
 
     /// <summary>The number of stations on this node, up to <see cref="StationsNeeded"/>.</summary>
     public int Count => stations.Count;
@@ -67,9 +68,12 @@ internal sealed class OutageEvidence(string module, string node, ISupervisorHost
     /// <param name="repeats">True to send the count again before it expires.</param>
     public void Share(bool repeats, long nowMs)
     {
-        if (!(DueMs <= nowMs)) return;
-        sharedCount = Count;
-        DueMs = repeats && Count > 0 ? nowMs + ShareEveryMs : null;
-        host.Post(new EvidenceCounted(Messenger, new FailureEvidence { Node = node, Module = module, Stations = Count }));
+        if (DueMs <= nowMs)
+        {
+            (sharedCount, sharedMs, DueMs) = (Count, nowMs, null);
+            host.Post(new EvidenceCounted(Messenger, new FailureEvidence { Node = node, Module = module, Stations = Count }));
+        }
+
+        if (repeats && Count > 0) DueMs ??= sharedMs + ShareEveryMs;
     }
 }

@@ -21,6 +21,9 @@ internal sealed class ProbeRunner(ISupervisorHost host)
     /// <summary>The successful call with the newest record. If it succeeds again, the failures of older or equal records are their own fault.</summary>
     public ModuleCall? Control { get; set; }
 
+    /// <summary>The timestamp of the newest record whose failures the control can refute.</summary>
+    public long ControlRecordMs { get; private set; }
+
     public static bool Overlap(ModuleCall one, ModuleCall other) =>
         one.Module.HandlerOf is null ? one.Input.Station == other.Input.Station : one.Id.Shard == other.Id.Shard;
 
@@ -68,8 +71,9 @@ internal sealed class ProbeRunner(ISupervisorHost host)
 
     public void Abandon(Predicate<ModuleCall> isAbandoned) => delayed.RemoveAll(isAbandoned);
 
-    public void Succeeded(ModuleCall call, long nowMs)
+    public void Succeeded(ModuleCall call, long recordMs, long nowMs)
     {
-        if (Control is null || call.RecordMs >= Control.RecordMs || nowMs - controlMs > ControlLifetimeMs) (Control, controlMs) = (call, nowMs);
+        if (Control is null || recordMs >= ControlRecordMs || nowMs - controlMs > ControlLifetimeMs)
+            (Control, ControlRecordMs, controlMs) = (call, recordMs, nowMs);
     }
 }

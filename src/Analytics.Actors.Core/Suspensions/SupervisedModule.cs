@@ -72,7 +72,7 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
         else if (running.Remove(call, out var excuse))
         {
             if (call.HasWorked) witnesses--;
-            if (outcome.IsSuccess && excuse == Excuse.None) Succeeded(call, startedMs, restoresAttempts: true, nowMs);
+            if (outcome.IsSuccess && excuse == Excuse.None) Succeeded(call, null, startedMs, nowMs);
             if (outcome.IsSuccess || outcome.Kind == CallOutcomeKind.Deferred) host.Post(new CallReturned(call.Id, outcome, true));
             else Failed(new Failure(call, outcome, releases || excuse == Excuse.OldCode, startedMs), excuse, nowMs);
         }
@@ -113,9 +113,14 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
     public void CodeReplaced(long nowMs)
     {
         // The running calls of code that shows no sign of working probably hang.
-        var isBroken = hasUnprovenCode || suspension is not null || evidence.Count > 0;
-        foreach (var call in isBroken ? running.Keys.ToList() : []) host.Post(new CallReturned(call.Id, CallOutcome.Deferred, true));
-        if (isBroken) Forget(_ => true);
+        if (maxPauseMs > 0 && (hasUnprovenCode || suspension is not null || withheld.Exists(failure => failure.Outcome.Kind == CallOutcomeKind.Timeout)))
+        {
+            host.Cancel(running.Keys.ToHashSet<ModuleCall>(ReferenceEqualityComparer.Instance));
+            foreach (var call in running.Keys) host.Post(new CallReturned(call.Id, CallOutcome.Deferred, true));
+            Forget(_ => true);
+        }
+
+        host.Withdraw(name);
         (hasUnprovenCode, checkingSinceMs, probes.Control) = (true, null, null);
         ExcuseRunning(Excuse.OldCode);
         DeferWithheld(_ => true);
@@ -136,7 +141,7 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
         return wasSuspended;
     }
 
-    public ModuleOutage? Describe(long nowMs) => suspension is null && !Account.IsFailing(nowMs) ? null
+    public ModuleOutage? Describe(bool hasAllStations, long nowMs) => suspension is null && !Account.IsFailing(hasAllStations) ? null
         : new ModuleOutage(name, suspension is not null, nowMs - (suspension?.SinceMs ?? Account.SinceMs), lastError, suspension?.PausedMs ?? 0, Account.Count);
 
     /// <summary>Draws the conclusions from the current evidence and time.</summary>
@@ -165,7 +170,7 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
     {
         if (MaySuspend && evidence.IsSufficient(nowMs))
         {
-            checkingSinceMs = probes.Control?.RecordMs >= evidence.NewestRecordMs ? checkingSinceMs ?? nowMs : null;
+            checkingSinceMs = probes.Control is not null && probes.ControlRecordMs >= evidence.NewestRecordMs ? checkingSinceMs ?? nowMs : null;
             if (!(nowMs - checkingSinceMs < CheckMs)) Suspend(nowMs);
             return;
         }
@@ -217,7 +222,7 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
     {
         if (outcome.IsSuccess)
         {
-            Succeeded(call, startedMs, restoresAttempts: kind != ProbeKind.Control, nowMs);
+            Succeeded(call, kind, startedMs, nowMs);
             return;
         }
 
@@ -227,14 +232,14 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
         if (suspension is not null) DeferWithheld(_ => true);
     }
 
-    private void Succeeded(ModuleCall call, long startedMs, bool restoresAttempts, long nowMs)
+    private void Succeeded(ModuleCall call, ProbeKind? kind, long startedMs, long nowMs)
     {
-        // The withheld failures of a suspension are those that only the control call can decide.
-        if (suspension is not null) Resume(SuspensionEnd.Success, restoresAttempts && checkingSinceMs is null, nowMs);
+        // The newest input follows all failed ones, even if a producer's clock says otherwise.
+        probes.Succeeded(call, kind is ProbeKind.Newest or ProbeKind.Control ? Math.Max(call.RecordMs, evidence.NewestRecordMs) : call.RecordMs, nowMs);
+        if (suspension is not null) Resume(SuspensionEnd.Success, restoresAttempts: checkingSinceMs is null, nowMs);
         Account.Succeeded(nowMs);
         (isSkipping, hasUnprovenCode, checkingSinceMs) = (false, false, null);
         evidence.Clear(nowMs);
-        probes.Succeeded(call, nowMs);
         if (withheld.Count > 0) Confirm(startedMs, nowMs);
         lastSuccessStartMs = Math.Max(lastSuccessStartMs, startedMs);
     }
@@ -253,6 +258,7 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
     private void EndWithoutSuccess(SuspensionEnd cause, long nowMs)
     {
         isSkipping = cause != SuspensionEnd.NoEvidence;
+        if (!isSkipping) evidence.Clear(nowMs);
         if (suspension is not null) Resume(cause, restoresAttempts: true, nowMs);
     }
 

@@ -136,7 +136,10 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
             options.NodeId,
             report => new ModulePool(context.Modules.Use(pipeline), options.Pools, report, context.Observer.CallFinished,
                 areShardsIdle: router.ExecutorCount > 1 ? () => router.IsIdle : null),
-            message => router.Post(message), log.Add, TimeProvider.System);
+            message => router.Post(message), log.Add, TimeProvider.System)
+        {
+            RunsAllShards = () => router.ShardCounts().Sum() == options.Shards,
+        };
         context.Observer.Metrics.Modules.Read = () => context.Modules.Read(pool.Outages);
         return pool;
     }

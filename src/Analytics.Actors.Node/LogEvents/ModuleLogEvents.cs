@@ -55,7 +55,7 @@ internal static partial class ModuleLogEvents
         "ModuleSuspended: Module {Module} is suspended, and its calls wait. Last error: {Error}", EventName = "ModuleSuspended")]
     public static partial void ModuleSuspended(this ILogger logger, string module, string error);
 
-    [LoggerMessage(304, LogLevel.Information, "ModuleResumed: Module {Module} runs again after {Seconds} s. {Cause}", EventName = "ModuleResumed")]
+    [LoggerMessage(304, LogLevel.Information, "ModuleResumed: Module {Module} is resumed after {Seconds} s. {Cause}", EventName = "ModuleResumed")]
     public static partial void ModuleResumed(this ILogger logger, string module, long seconds, string cause);
 
     [LoggerMessage(305, LogLevel.Error, "CallsLost: Module {Module}: {Text}", EventName = "CallsLost")]

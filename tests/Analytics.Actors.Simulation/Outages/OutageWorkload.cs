@@ -47,7 +47,7 @@ internal sealed class OutageWorkload
         {
             var module = isOverlong ? First : world.Random.GetItems([First, First, Dependent, Handler], 1)[0];
             var fromMs = endMs + (Outages.Count == 0 ? 0 : world.Between(200, 12_000));
-            endMs = fromMs + (isOverlong ? 3_600_000 : world.Between(8_000, 30_000));
+            endMs = fromMs + (isOverlong ? 3_600_000 : world.Between(8_000, world.Chance(0.15) ? 60_000 : 25_000));
             Outages.Add(new Outage(module, (OutageKind)world.Random.Next(5) is var kind && isOverlong && kind is OutageKind.DeployedHangs or OutageKind.ServiceHangs
                 ? OutageKind.ServiceRefuses : kind, fromMs, endMs));
         }
@@ -56,7 +56,7 @@ internal sealed class OutageWorkload
         for (var count = hasBadRecords ? world.Random.Next(1, 5) : 0; count > 0; count--)
             badRecords.Add(world.Random.Next((int)(Outages[0].FromMs / StepMs) + 4, Records - 2));
         HasBrokenModule = world.Chance(0.15);
-        Pipeline = Read(world.Random.Next(3), isOverlong ? "3s" : "unlimited");
+        Pipeline = Read(world.Random.Next(3), world.Chance(0.5) ? 20 : 120, isOverlong ? "3s" : "unlimited");
     }
 
     public static TopicPartition Source { get; } = new("METERS", 0);
@@ -108,10 +108,10 @@ internal sealed class OutageWorkload
 
     private static int SeqOf(ModuleCall call) => call.Input.GetElement("seq").GetInt32();
 
-    private PipelineConfiguration Read(int retries, string maxPause)
+    private PipelineConfiguration Read(int retries, int retryDelayMs, string maxPause)
     {
         var common = $$"""
-            "coalesce": "every", "retries": {{retries}}, "retryDelay": "20ms", "callTimeout": "{{CallTimeoutMs}}ms", "maxPause": "{{maxPause}}"
+            "coalesce": "every", "retries": {{retries}}, "retryDelay": "{{retryDelayMs}}ms", "callTimeout": "{{CallTimeoutMs}}ms", "maxPause": "{{maxPause}}"
             """;
         return PipelineReader.Read(Encoding.UTF8.GetBytes($$"""
             {

@@ -58,6 +58,8 @@ internal sealed class SimulatedPool : ISupervisorHost
 
     public void Withdraw(string module) => process.PostSoon(() => EndQueued(call => call.Module.Name == module && !call.IsProbe));
 
+    public void Cancel(IReadOnlySet<ModuleCall> calls) => queued.RemoveAll(calls.Contains);
+
     public void WakeAt(long dueMs)
     {
         if (dueMs >= wakeMs) return;

@@ -116,11 +116,12 @@ internal sealed class ModulePool : IDisposable
     public void ShardsIdle() => gatherer?.ExecutorIdle();
 
     /// <summary>Cancels a shard's calls. Queued calls are dropped, and running calls receive a cancellation request.</summary>
-    public void Cancel(Core.ShardId shard, Core.Epoch epoch)
+    public void Cancel(Core.ShardId shard, Core.Epoch epoch) => Cancel(call => call.Id.Shard == shard && call.Id.Epoch == epoch);
+
+    public void Cancel(Predicate<ModuleCall> unwanted)
     {
-        Predicate<ModuleCall> isOfShard = call => call.Id.Shard == shard && call.Id.Epoch == epoch;
-        gatherer?.Drop(isOfShard);
-        foreach (var executor in Executors()) executor.Drop(isOfShard);
+        gatherer?.Drop(unwanted);
+        foreach (var executor in Executors()) executor.Drop(unwanted);
     }
 
     /// <inheritdoc cref="ICallExecutor.Withdraw"/>

@@ -49,6 +49,10 @@ internal sealed class NodeModules(ModuleLoader loader, NodeDependencies dependen
     {
         var found = (dependencies.ModulesOf?.Invoke(next) ?? dependencies.Modules)
             .ToDictionary(entry => entry.Key, entry => ModuleVersions.WithVersion(entry.Value), StringComparer.Ordinal);
+        // A new instance would count as new code.
+        var hasSameTables = pipeline is not null && ModuleLoader.IsSame(pipeline.CodeTables, next.CodeTables);
+        foreach (var (name, builtIn) in all)
+            if (hasSameTables && builtIn is SampleModule && found.GetValueOrDefault(name) is SampleModule) found[name] = builtIn;
         foreach (var (name, problem) in Mismatches(next)) found[name] = new MissingModule(name, problem);
         foreach (var (name, module) in loader.Use(next)) found[name] = module;
         pipeline = next;

@@ -38,10 +38,12 @@ internal sealed class SupervisedPool : ISupervisorHost, IDisposable
 
     public ModulePool Pool { get; }
 
+    public required Func<bool> RunsAllShards { get; init; }
+
     /// <summary>The modules that are suspended, or whose recent calls have all failed.</summary>
     public IReadOnlyList<ModuleOutage> Outages
     {
-        get { lock (gate) return supervisor.Outages(NowMs); }
+        get { lock (gate) return supervisor.Outages(NowMs, RunsAllShards()); }
     }
 
     private long NowMs => (long)time.GetElapsedTime(startedAt).TotalMilliseconds;
@@ -65,7 +67,7 @@ internal sealed class SupervisedPool : ISupervisorHost, IDisposable
         lock (gate) supervisor.Handle(effect, NowMs);
     }
 
-    /// <inheritdoc cref="ModulePool.Cancel"/>
+    /// <summary>Cancels the calls of a shard that the node has given up.</summary>
     public void Cancel(ShardId shard, Epoch epoch)
     {
         lock (gate) supervisor.Abandon(shard, epoch, NowMs);
@@ -82,6 +84,8 @@ internal sealed class SupervisedPool : ISupervisorHost, IDisposable
             {
                 foreach (var module in replaced) supervisor.CodeReplaced(module, NowMs);
             }
+
+            OnTimer();
         }
     }
 
@@ -112,6 +116,8 @@ internal sealed class SupervisedPool : ISupervisorHost, IDisposable
 
     // Probes and the calls of the API have no id.
     void ISupervisorHost.Withdraw(string module) => Schedule(() => Pool.Withdraw(call => call.Module.Name == module && call.Id != default));
+
+    void ISupervisorHost.Cancel(IReadOnlySet<ModuleCall> calls) => Schedule(() => Pool.Cancel(calls.Contains));
 
     void ISupervisorHost.WakeAt(long dueMs) => WakeAt(dueMs);
 

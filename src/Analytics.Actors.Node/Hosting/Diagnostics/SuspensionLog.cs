@@ -23,7 +23,7 @@ internal sealed class SuspensionLog(ILogger logger, NodeObserver observer, Func<
             case SuspensionEnded(var module, var cause, var durationMs):
                 logger.ModuleResumed(module, durationMs / 1_000, Describe(cause));
                 observer.ModuleEvent(
-                    "resumed", TimeSpan.FromMilliseconds(durationMs), $"Module {module} runs again. {Describe(cause)}", cause != SuspensionEnd.Success);
+                    "resumed", TimeSpan.FromMilliseconds(durationMs), $"Module {module} is resumed. {Describe(cause)}", cause != SuspensionEnd.Success);
                 break;
             case CallsLost lost:
                 var text = Describe(lost, pipeline());
@@ -34,7 +34,9 @@ internal sealed class SuspensionLog(ILogger logger, NodeObserver observer, Func<
         }
     }
 
-    public static string Shorten(string error) => error.Length <= ErrorLengthMax ? error : $"{error[..ErrorLengthMax]}...";
+    /// <summary>Returns a module's error as a short text that the stores accept: without NUL and without half a surrogate pair.</summary>
+    public static string Shorten(string error) =>
+        string.Concat(error.EnumerateRunes().Take(ErrorLengthMax)).Replace('\0', ' ') + (error.EnumerateRunes().Skip(ErrorLengthMax).Any() ? "..." : "");
 
     internal static string Describe(CallsLost lost, PipelineConfiguration pipeline)
     {
@@ -43,14 +45,15 @@ internal sealed class SuspensionLog(ILogger logger, NodeObserver observer, Func<
         if (!pipeline.Modules.TryGetValue(lost.Module, out var module))
             return $"{text} To restore the uploads, run: analytics dead-letters replay --reason {DeadLetter.HandlerFailed}";
         var commands = pipeline.Plans.Of([module]).Steps.Select(step => step.Module).Select(affected =>
-            $"analytics recompute --module {affected.Name} --since {Time(lost.FromMs)} --until {Time(lost.ToMs + DelayMs(module) + DelayMs(affected))}"
+            $"analytics recompute --module {affected.Name} --since {Time(lost.FromMs)} "
+            + $"--until {Time(lost.ToMs + 1_000 + DelayMs(module) + (affected.Name == module.Name ? 0 : DelayMs(affected)))}"
             + (affected.Handler is null ? " --publish" : " --publish --with-handler"));
         return $"{text} To restore the results, run: {string.Join("; ", commands)}";
     }
 
     // The option --until excludes the uploads that follow their last record by more than this.
     private static long DelayMs(ModuleConfiguration module) =>
-        1_000 + (module is { OnIncomplete: IncompletePolicy.Call, Topics.Count: > 1 } ? module.IncompleteDelayMs : 0)
+        (module is { OnIncomplete: IncompletePolicy.Call, Topics.Count: > 1 } ? module.IncompleteDelayMs : 0)
         + (module.Batch.Kind == BatchKind.Window ? module.Batch.LengthMs + module.Batch.LatenessMs + module.Batch.DeadlineMs : 0);
 
     private static string Time(long ms) => DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(ms, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()))

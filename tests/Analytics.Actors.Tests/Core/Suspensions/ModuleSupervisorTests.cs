@@ -44,6 +44,7 @@ public class ModuleSupervisorTests
         bench.Supervisor.Outages(bench.NowMs).ShouldHaveSingleItem().ShouldBe(new ModuleOutage("m", false, 0, "broken", 0, 4));
         bench.End(bench.Begin("a"), Nothing);
         bench.Supervisor.Outages(bench.NowMs).ShouldBeEmpty();
+        bench.Events.ShouldBe([new CallsLost("m", 4, 100, 100, IsFinal: true)]);
     }
 
     [Fact]
@@ -172,5 +173,52 @@ public class ModuleSupervisorTests
         bench.Supervisor.CodeReplaced("m", bench.NowMs);
         bench.End(hangs, TimedOut, releases: false);
         bench.Outcomes.ShouldBe(["hangs Deferred"]);
+        bench.Canceled.ShouldBe([hangs]);
+    }
+
+    [Fact]
+    public void A_suspended_node_renews_its_evidence_also_if_it_has_withheld_no_failure()
+    {
+        var retrying = new SupervisorBench("\"retries\": 2");
+        retrying.Fail("a");
+        retrying.Advance(150);
+        retrying.Supervisor.Handle(new ReportEvidence(new FailureEvidence { Node = "other", Module = "m", Stations = 2 }), retrying.NowMs);
+        retrying.Advance(9_000);
+        retrying.Messages.OfType<EvidenceCounted>().Count().ShouldBe(5);
+    }
+
+    [Fact]
+    public void The_newest_input_refutes_a_bad_record_whose_timestamp_is_ahead()
+    {
+        void FailBadRecord()
+        {
+            foreach (var station in (string[])["a", "b", "c"]) bench.End(bench.Begin(station, recordMs: 600_000), Error("bad"));
+        }
+
+        (bench.Offer, bench.ProbeOutcome) = (kind => kind == ProbeKind.Newest ? bench.NewCall("d") : null, Result("{}"));
+        FailBadRecord();
+        bench.Advance(3_000);
+        FailBadRecord();
+        bench.End(bench.Started[^1].Call, Result("{}"));
+        bench.Outcomes.TakeLast(3).ShouldBe(["a Error", "b Error", "c Error"]);
+    }
+
+    [Fact]
+    public void The_suspension_of_a_removed_module_ends_for_good()
+    {
+        bench.Fail("a", "b", "c");
+        bench.HasShard = false;
+        bench.Advance(120_000);
+        (bench.IsSuspended, bench.Events.Count).ShouldBe((false, 2));
+    }
+
+    [Fact]
+    public void Bad_stations_between_rare_records_do_not_make_the_module_failing()
+    {
+        bench.End(bench.Begin("good"), Result("{}"));
+        foreach (var station in (string[])["a", "b", "c"]) bench.End(bench.Begin(station, hasWorked: false), Error("bad"));
+        bench.Advance(120_000);
+        for (var call = 0; call < 5; call++) bench.End(bench.Begin("a", hasWorked: false), Error("bad"));
+        bench.Supervisor.Outages(bench.NowMs, hasAllStations: true).ShouldBeEmpty();
     }
 }

@@ -32,12 +32,14 @@ internal sealed class SupervisorBench : ISupervisorHost
     /// <summary>The outcomes that the shard has received, as "station kind".</summary>
     public List<string> Outcomes { get; } = [];
     public List<NodeMessage> Messages { get; } = [];
+    public List<ModuleCall> Canceled { get; } = [];
     public List<SupervisorEvent> Events { get; } = [];
     public List<(long AtMs, ModuleCall Call)> Started { get; } = [];
 
     /// <summary>The shard's response to a request.</summary>
     public Func<ProbeKind, ModuleCall?> Offer { get; set; } = _ => null;
     public bool IsPaused { get; set; }
+    public bool HasShard { get; set; } = true;
     public bool HasWorked { get; set; } = true;
 
     /// <summary>If set, the outcome with which each probe returns at once.</summary>
@@ -73,7 +75,7 @@ internal sealed class SupervisorBench : ISupervisorHost
             NowMs += 10;
             var started = Started.Count;
             Supervisor.TimePassed(NowMs);
-            while (requests.TryDequeue(out var request))
+            while (requests.TryDequeue(out var request) && HasShard)
             {
                 var offer = request.Probe is { } kind ? Offer(kind) : null;
                 Supervisor.Handle(new ReportHeldCalls(new ShardId(0), module, IsPaused, HasWorked, OthersWork: true, offer), NowMs);
@@ -95,6 +97,8 @@ internal sealed class SupervisorBench : ISupervisorHost
     public void Withdraw(string module)
     {
     }
+
+    public void Cancel(IReadOnlySet<ModuleCall> calls) => Canceled.AddRange(calls);
 
     public void WakeAt(long dueMs)
     {

@@ -84,7 +84,8 @@ public sealed class OutageNodeTests : IAsyncLifetime
     [Trait("Tier", "Gate")]
     public async Task After_a_skip_the_event_log_has_the_command_that_restores_the_results()
     {
-        await DeployAsync("m", "raise ValueError('broken')");
+        // The event log must accept a long error that is cut within a surrogate pair.
+        await DeployAsync("m", "raise ValueError('x' + chr(0) + 'x' + 400 * chr(0x1F50C))");
         await SendAsync(2);
         await Node.Log.WaitFor("ModuleSuspended");
         (await CommandRun.AtAsync(Node, "modules", "skip", "m")).Output.ShouldStartWith("node-1: skipped");
