@@ -32,7 +32,8 @@ internal sealed class ModuleRoutes(IModuleAccess node, NodePeers peers)
     {
         var module = node.Pipeline.Handlers.FirstOrDefault(handler => handler.Name == name) ?? NodeApi.ModuleOf(node, name, StatusCodes.Status404NotFound);
         var suspended = new[] { module, module.Handler }.Where(code => code is not null && node.Calls?.Skip(code.Name) == true).ToList();
-        return Task.FromResult(new JsonObject { ["node"] = node.Options.NodeId, ["problem"] = null, ["was_suspended"] = suspended.Count > 0 });
+        var problem = node.Calls is null && node.Options.Roles.Shard ? "the node is starting" : null;
+        return Task.FromResult(new JsonObject { ["node"] = node.Options.NodeId, ["problem"] = problem, ["was_suspended"] = suspended.Count > 0 });
     }
 
     private async Task<IResult> RunOnAllAsync(HttpRequest request, string path, Func<string, string, Task<JsonObject>> runHere)
@@ -54,8 +55,11 @@ internal sealed class ModuleRoutes(IModuleAccess node, NodePeers peers)
     }
 
     private async Task<JsonNode> RunOnAsync(string other, string path, JsonObject body) =>
-        await peers.SendAsync(other, HttpMethod.Post, path, body, NodePeers.LoadLimit, CancellationToken.None)
-            is { Status: StatusCodes.Status200OK } response
-            ? response.Body["nodes"]![0]!.DeepClone()
-            : new JsonObject { ["node"] = other, ["problem"] = "the node is not responding" };
+        await peers.SendAsync(other, HttpMethod.Post, path, body, NodePeers.LoadLimit, CancellationToken.None) switch
+        {
+            { Status: StatusCodes.Status200OK } response => response.Body["nodes"]![0]!.DeepClone(),
+            { Status: StatusCodes.Status404NotFound } =>
+                new JsonObject { ["node"] = other, ["problem"] = "the node does not know the module, or its release lacks this command" },
+            _ => new JsonObject { ["node"] = other, ["problem"] = "the node is not responding" },
+        };
 }
