@@ -276,7 +276,7 @@ internal sealed class ClusterCommands(CliContext context)
         };
         var once = new Option<bool>("--once") { Description = "Print the existing events and exit." };
         var command = new Command("tail",
-            "Follow cluster events until Ctrl-C: joins, leaves, shard handovers and their durations, fencing, offset gaps and operator commands.")
+            "Follow cluster events until Ctrl-C: joins, leaves, shard handovers with durations, fencing, offset gaps, module outages and operator commands.")
         {
             since, once,
         };

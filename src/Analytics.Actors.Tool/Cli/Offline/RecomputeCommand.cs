@@ -121,6 +121,8 @@ internal sealed class RecomputeCommand
         var path = parse.GetValue(file);
         if (parse.GetValue(publish) == (path is not null)) throw new BadArgumentsException("Pass either --out FILE or --publish.");
         if (path is not null && parse.GetValue(withHandler)) throw new BadArgumentsException("--with-handler needs --publish instead of --out.");
+        if (parse.GetValue(station) is not null && parse.GetValue(withHandler))
+            throw new BadArgumentsException("--with-handler cannot be combined with --station, because consumers would take the payload for a whole batch.");
         if (path is null && !parse.GetValue(yes) && !context.IsInteractive)
             throw new BadArgumentsException(
                 "--publish writes to the module's output topic, and there is no terminal to ask. Add --yes to confirm.");
