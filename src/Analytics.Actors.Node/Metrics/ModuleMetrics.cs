@@ -13,13 +13,13 @@ internal sealed class ModuleMetrics
     public ModuleMetrics(Meter meter)
     {
         Gauge("data_analysis_module_suspended", module => module.Outage is { IsSuspended: true } ? 1 : 0,
-            "1 while a module or batch handler is suspended on this node, otherwise 0. Its calls wait.");
+            "By module: 1 while a module or batch handler is suspended on this node, otherwise 0. Its calls wait.");
         Gauge("data_analysis_module_failing", module => module.Outage is { IsSuspended: false } ? 1 : 0,
-            "1 while all recent calls of a module or batch handler fail on this node and it is not suspended, otherwise 0. Its results are lost.");
+            "By module: 1 while all its recent calls fail on this node and it is not suspended, otherwise 0. Its results are lost.");
         Gauge("data_analysis_module_outage_seconds", module => module.Outage?.ForMs / 1_000 ?? 0,
-            "Seconds since a module or batch handler was suspended or began to fail on this node, or 0 if it works.");
+            "By module: seconds since a module or batch handler was suspended or began to fail on this node, or 0 if it works.");
         Gauge("data_analysis_module_memory_bytes", module => module.WorkerBytes?.Invoke(),
-            "Memory in bytes of all worker processes of a Python module or batch handler on this node.");
+            "By module: memory in bytes of all worker processes of a Python module or batch handler on this node.");
 
         void Gauge(string name, Func<ModuleReading, long?> valueOf, string description) => meter.CreateObservableGauge(name, () =>
             from module in Read()
