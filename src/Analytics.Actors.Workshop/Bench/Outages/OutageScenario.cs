@@ -70,7 +70,7 @@ internal sealed class OutageScenario : IBenchScenario
                 await sending.ConfigureAwait(false);
             }
 
-            await RequireUploadsAsync(node, await sending.ConfigureAwait(false), cancellation).ConfigureAwait(false);
+            await RequireAllResultsAsync(node, await sending.ConfigureAwait(false), cancellation).ConfigureAwait(false);
             return figures;
         }
         finally
@@ -127,7 +127,8 @@ internal sealed class OutageScenario : IBenchScenario
             def peak(station_id, module_input):
                 if {{(isBroken ? "True" : "False")}} or os.path.exists(os.path.join(os.path.dirname(__file__), "down")):
                     raise ConnectionError("the service is down")
-                return {"peak": max(module_input["kw"])}
+                kw = module_input["kw"]
+                return {"peak": max(kw) if isinstance(kw, list) else kw}
 
             """, cancellation);
 
@@ -147,13 +148,16 @@ internal sealed class OutageScenario : IBenchScenario
     private static Task AwaitResultsAsync(DefaultNode node, long count, CancellationToken cancellation) =>
         AwaitAsync($"{count} results", async () => await ResultsAsync(node, cancellation).ConfigureAwait(false) >= count, cancellation);
 
-    private static async Task RequireUploadsAsync(DefaultNode node, long records, CancellationToken cancellation)
+    private static async Task RequireAllResultsAsync(DefaultNode node, long records, CancellationToken cancellation)
     {
-        await AwaitAsync($"{records} uploads", async () => (await node.CountAsync(cancellation).ConfigureAwait(false)).Uploads >= records, cancellation)
-            .ConfigureAwait(false);
-        var counters = await node.RequestAsync("api/v1/counters", null, cancellation).ConfigureAwait(false);
-        if ((long)counters["revisions"]! is > 0 and var revisions)
-            throw new BenchFailedException($"The outages have split batches into {revisions} revisions.");
+        async Task<long> CountAsync(string name) =>
+            (long)(await node.RequestAsync("api/v1/counters", null, cancellation).ConfigureAwait(false))[name]!;
+        async Task<bool> HasEndedAsync() => await CountAsync("batches_timed_out").ConfigureAwait(false) is > 0 and var late
+            ? throw new BenchFailedException($"{late} batches have reached their deadline.")
+            : await CountAsync("batches_completed").ConfigureAwait(false) >= records;
+        await AwaitAsync($"{records} batches", HasEndedAsync, cancellation).ConfigureAwait(false);
+        if (await ResultsAsync(node, cancellation).ConfigureAwait(false) is var results && results < await CountAsync("answers").ConfigureAwait(false))
+            throw new BenchFailedException($"Only {results} calls have had a result.");
     }
 
     private static async Task AwaitAsync(string what, Func<Task<bool>> isDone, CancellationToken cancellation)
