@@ -195,7 +195,7 @@ internal static class StationRows
             station.Context.Calls.Add(trigger, station);
             var queue = station.Calls.Of(saved.Module);
             var topics = saved.Topics.Select(topic => LoadCaptured(station, topic, saved.CapturedMs)).ToArray();
-            if (saved.CapturedMs > 0) trigger.Captured = new CapturedInput(saved.CapturedMs, topics) { Span = trigger.Span };
+            if (saved.CapturedMs > 0) trigger.Captured = new CapturedInput(saved.CapturedMs, topics);
             else trigger.Pinned = topics;
             station.Context.Calls.Measure(trigger);
             trigger.IsInputSaved = true;

@@ -43,8 +43,6 @@ internal sealed record CapturedInput(long TimeMs, CapturedTopic[] Topics)
     /// <summary>The values that the inputs of the module share; null for an input that was loaded from the store.</summary>
     internal FieldOwnersCache? Owners { get; init; }
 
-    public EventSpan? Span { get; init; }
-
     /// <summary>The node's time at the capture, which measures how long the call waits. In a backlog, it is later than <see cref="TimeMs"/>.</summary>
     public long NodeTimeMs { get; init; } = TimeMs;
 
@@ -53,7 +51,7 @@ internal sealed record CapturedInput(long TimeMs, CapturedTopic[] Topics)
 
     /// <summary>Creates the input that the module receives.</summary>
     /// <exception cref="ShapeException">A topic is <see cref="TopicStatus.Faulted"/>.</exception>
-    public ModuleInput ToModuleInput(string station, ReadOnlyMemory<byte> state = default)
+    public ModuleInput ToModuleInput(string station, EventSpan? span, ReadOnlyMemory<byte> state)
     {
         var availableCount = 0;
         var fragmentCount = 0;
@@ -97,7 +95,7 @@ internal sealed record CapturedInput(long TimeMs, CapturedTopic[] Topics)
                 FilledPeriods = filled,
                 Overwritten = owners.FindOverwritten(fragments),
             },
-            owners) { Span = Span, State = state };
+            owners) { Span = span, State = state };
     }
 
     private IReadOnlyList<string> NamesOf(Func<CapturedTopic, bool> isListed)

@@ -290,7 +290,7 @@ internal struct StationCalls
     public static ModuleInput InputOf(Station station, ModuleConfiguration module, Trigger trigger, long nowMs)
     {
         if (module.ReadsOwnOutput) trigger.Captured = Inputs.WithLastResult(station, module, trigger, nowMs);
-        return trigger.Captured!.ToModuleInput(station.Id, station.States?.Of(module.Name) ?? default);
+        return trigger.Captured!.ToModuleInput(station.Id, trigger.Span, station.States?.Of(module.Name) ?? default);
     }
 
     // Returns false if the input cannot be built. The call has then failed without running.
