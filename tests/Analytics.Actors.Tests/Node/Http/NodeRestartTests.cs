@@ -80,14 +80,16 @@ public sealed class NodeRestartTests : IDisposable
     }
 
     [Fact]
-    public async Task A_healthy_cluster_reports_failing_modules_and_dead_letters_as_notes()
+    public async Task A_healthy_cluster_reports_failing_stations_and_dead_letters_as_notes()
     {
         using var broker = LiveNode.StartBroker(LiveNode.Meters);
-        await using var node =
-            new LiveNode(broker, folder.FullName, LiveNode.Meters, new TestModule("m", (_, _) => throw new InvalidOperationException("no model")));
+        var module = new TestModule("m", (input, _) => input.Station == "good" ? ModuleResult.Nothing : throw new InvalidOperationException("no model"));
+        await using var node = new LiveNode(broker, folder.FullName, LiveNode.Meters, module);
         await node.StartAsync();
         await node.WaitReadyAsync();
         await using var platform = new Platform(broker, LiveNode.Meters);
+        await platform.SendAsync("METERS", """[{"stationId": "good", "value": 1}]""");
+        await node.WaitUntilAsync("the first call has ended", async () => (await node.ReadAsync("/api/v1/counters"))["answers"]!.GetValue<long>() == 1);
         for (var station = 0; station < 12; station++) await platform.SendAsync("METERS", $$"""[{"stationId": "S{{station}}", "value": 1}]""");
         await platform.SendAsync("METERS", "no JSON");
         JsonNode health = new JsonObject();
