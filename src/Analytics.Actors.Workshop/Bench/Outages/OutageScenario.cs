@@ -54,6 +54,7 @@ internal sealed class OutageScenario : IBenchScenario
             await node.StartAsync(files, database.StoreSettings, options.Program, cancellation).ConfigureAwait(false);
 
             var stations = options.Stations ?? DefaultStations;
+            double seconds = options.Seconds ?? DefaultSeconds;
             using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
             var sending = SendAsync(broker, partitions, stations, stop.Token);
             List<BenchFigure> figures = [];
@@ -62,7 +63,7 @@ internal sealed class OutageScenario : IBenchScenario
                 await AwaitResultsAsync(node, 2L * stations, cancellation).ConfigureAwait(false);
                 figures.Add(await MeasureReloadAsync(node, code, cancellation).ConfigureAwait(false));
                 var wal = connections is null ? null : new WalMeter(connections);
-                figures.AddRange(await MeasureOutageAsync(node, code, wal, options.Seconds ?? DefaultSeconds, progress, cancellation).ConfigureAwait(false));
+                figures.AddRange(await MeasureOutageAsync(node, code, wal, seconds, progress, cancellation).ConfigureAwait(false));
             }
             finally
             {
@@ -71,7 +72,7 @@ internal sealed class OutageScenario : IBenchScenario
             }
 
             await RequireAllResultsAsync(node, await sending.ConfigureAwait(false), cancellation).ConfigureAwait(false);
-            return figures;
+            return [.. figures, await MeasureIdleAsync(node, seconds / 10, cancellation).ConfigureAwait(false)];
         }
         finally
         {
@@ -99,7 +100,7 @@ internal sealed class OutageScenario : IBenchScenario
         for (var third = 0; third <= 3; third++)
         {
             if (third > 0) await Task.Delay(TimeSpan.FromSeconds(seconds / 3), cancellation).ConfigureAwait(false);
-            var cpu = node.Process.ProcessorSeconds() + node.Process.ChildProcessorSeconds();
+            var cpu = CpuSecondsOf(node);
             var written = wal is not null ? await wal.ServerBytesAsync(cancellation).ConfigureAwait(false)
                 : (long)(await node.RequestAsync("api/v1/counters", null, cancellation).ConfigureAwait(false))["checkpoint_bytes"]!;
             readings.Add((node.Process.ResidentBytes() / 1e6, written / 1e6, cpu));
@@ -119,6 +120,18 @@ internal sealed class OutageScenario : IBenchScenario
             Figure("CPU time of the node and its workers, last third", 100 * (readings[3].Cpu - readings[2].Cpu) / (seconds / 3), "% of a core"),
         ];
     }
+
+    // The baseline for the CPU time during the suspension. The first half lets the node settle after its backlog.
+    private async Task<BenchFigure> MeasureIdleAsync(DefaultNode node, double seconds, CancellationToken cancellation)
+    {
+        var half = TimeSpan.FromSeconds(seconds / 2);
+        await Task.Delay(half, cancellation).ConfigureAwait(false);
+        var before = CpuSecondsOf(node);
+        await Task.Delay(half, cancellation).ConfigureAwait(false);
+        return Figure("CPU time without records or an outage", 100 * (CpuSecondsOf(node) - before) / half.TotalSeconds, "% of a core");
+    }
+
+    private static double CpuSecondsOf(DefaultNode node) => node.Process.ProcessorSeconds() + node.Process.ChildProcessorSeconds();
 
     private static Task WriteModuleAsync(DirectoryInfo code, bool isBroken, CancellationToken cancellation) => File.WriteAllTextAsync(
         Path.Combine(code.FullName, "peak.py"), $$"""
