@@ -27,6 +27,9 @@ public class BenchTests
         + "nothing, vectorized, Python CPU; model, single calls, node CPU; model, single calls, Python CPU; model, vectorized, node CPU; "
         + "model, vectorized, Python CPU", "--stations", "50")]
     [InlineData("restart", "100 stations, first record; 100 stations, all shards; 100 stations, slowest takeover", "--stations", "100")]
+    [InlineData("outage", "first success after a reload; first success after the service returns; memory before the outage; memory after two thirds; "
+        + "memory at the end; checkpoint bytes, first third; checkpoint bytes, last third; CPU time of the node and its workers, last third; "
+        + "CPU time without records or an outage", "--stations", "50", "--seconds", "6")]
     [InlineData("scale-out", "unkeyed-1, CPU of all nodes; unkeyed-1, node / busiest thread; unkeyed-1, bytes fetched / in topics; "
         + "unkeyed-2, CPU of all nodes; unkeyed-2, CPU of the busiest node; unkeyed-2, projected speed-up; unkeyed-2, bytes fetched / in topics; "
         + "keyed-1, CPU of all nodes; keyed-1, node / busiest thread; keyed-1, bytes fetched / in topics; "
