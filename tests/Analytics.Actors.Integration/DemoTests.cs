@@ -27,13 +27,13 @@ public class DemoTests
 
     [Fact]
     [Trait(Suite.Trait, Suite.Faults)]
-    public async Task The_demo_passes_with_additional_modules_that_fail_are_slow_or_have_no_code()
+    public async Task The_demo_passes_with_additional_modules_that_fail_for_some_stations_are_slow_or_have_no_code()
     {
         using var folder = new TestFolder();
         Directory.CreateDirectory(folder.File("modules"));
         await File.WriteAllTextAsync(folder.File("modules/odd.py"), """
             import time
-            def raises(station_id, module_input): raise ValueError("no")
+            def raises(station_id, module_input): return {"a": 1 / (sum(station_id.encode()) % 2)}
             def nothing(station_id, module_input): return None
             def slow(station_id, module_input): time.sleep(0.2); return {"a": 1}
             """);
