@@ -86,22 +86,6 @@ internal class ScheduledCall(ModuleCall moduleCall, Action<ModuleCall, CallRepor
         onReport(moduleCall, IsTimedOut ? new CallReport(null, ran, true) : Timed(outcome, ran, true));
     }
 
-    /// <summary>Removes the matching calls from a queue, and ends them with <see cref="CallOutcome.Deferred"/>.</summary>
-    public static void Withdraw<T>(LinkedList<T> queue, Predicate<T> matches) where T : ScheduledCall
-    {
-        for (var node = queue.First; node is not null;)
-        {
-            var (call, next) = (node.Value, node.Next);
-            if (matches(call))
-            {
-                queue.Remove(node);
-                call.End(CallOutcome.Deferred, TimeSpan.Zero);
-            }
-
-            node = next;
-        }
-    }
-
     // The duration is capped at the call timeout, so that a suspended process does not count as busy for longer.
     private CallReport Timed(in CallOutcome outcome, TimeSpan ran, bool isReleased)
     {

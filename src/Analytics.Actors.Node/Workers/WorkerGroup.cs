@@ -187,13 +187,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         lock (gate)
         {
             groups?.Drop(unwanted);
-            for (var node = waiting.First; node is not null;)
-            {
-                var next = node.Next;
-                if (Discards(node.Value, unwanted)) waiting.Remove(node);
-                node = next;
-            }
-
+            RemoveWaiting(call => Discards(call, unwanted));
             for (var count = suspects.Count; count > 0; count--)
             {
                 var call = suspects.Dequeue();
@@ -214,7 +208,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         lock (gate)
         {
             groups?.Withdraw(matches);
-            ScheduledCall.Withdraw(waiting, call => call.Group is null && matches(call.Call));
+            foreach (var call in RemoveWaiting(call => call.Group is null && matches(call.Call))) call.End(CallOutcome.Deferred, TimeSpan.Zero);
         }
     }
 
@@ -507,6 +501,24 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
             if (slots.Count == 0) EndQueued(new CallOutcome(CallOutcomeKind.Error, default, reason) { IsUnloadable = isLoadFailure });
         }
         else if (slots.Count == 0 || suspects.Count > 0 || Since(behindSince ??= time.GetTimestamp()) >= GrowAfter) Begin();
+    }
+
+    private List<WorkerCall> RemoveWaiting(Predicate<WorkerCall> matches)
+    {
+        List<WorkerCall> removed = [];
+        for (var node = waiting.First; node is not null;)
+        {
+            var next = node.Next;
+            if (matches(node.Value))
+            {
+                waiting.Remove(node);
+                removed.Add(node.Value);
+            }
+
+            node = next;
+        }
+
+        return removed;
     }
 
     private void EndQueued(in CallOutcome outcome)
