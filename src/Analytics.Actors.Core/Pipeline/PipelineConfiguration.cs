@@ -69,6 +69,9 @@ internal sealed record PipelineConfiguration
     public IEnumerable<ModuleConfiguration> Handlers =>
         Modules.Values.Where(module => module.Enabled).Select(module => module.Handler).OfType<ModuleConfiguration>();
 
+    /// <summary>The enabled modules, followed by their batch handlers.</summary>
+    public IEnumerable<ModuleConfiguration> Callables => Modules.Values.Where(module => module.Enabled).Concat(Handlers);
+
     /// <summary>
     /// The code tables by name. Each table maps codes to their assumed meaning, such as the tariff kinds of <c>feeNo</c>.
     /// </summary>

@@ -27,8 +27,7 @@ internal sealed class ShardRecovery(
     {
         var state = ShardState.Parser.ParseFrom(recovered.ShardState);
         calls.NextTriggerId = Math.Max(1, state.NextTrigger);
-        calls.Modules.Worked.AddRange(
-            state.WorkedModules.Intersect(pipeline.Modules.Values.Concat(pipeline.Handlers).Where(module => module.Enabled).Select(module => module.Name)));
+        calls.Modules.Worked.AddRange(state.WorkedModules.Intersect(pipeline.Callables.Select(module => module.Name)));
         holds.Restore(state.DeadlineHolds, nowMs);
         deduplicator.MissingRecords = state.MissingRecords;
         batches.LateOutcomes = state.LateOutcomes;

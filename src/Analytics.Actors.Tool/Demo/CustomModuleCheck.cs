@@ -37,7 +37,7 @@ internal static class CustomModuleCheck
     public static string CheckOf(ModuleReport share) => $"{share.Module} was called for the ready stations";
 
     private static IEnumerable<LedgerCheck> AlwaysFailing(PipelineConfiguration pipeline, IReadOnlyDictionary<(string Module, string Outcome), long> calls) =>
-        from module in pipeline.Modules.Values.Concat(pipeline.Handlers)
+        from module in pipeline.Callables
         let outcomes = Outcomes(calls, module.Name)
         where outcomes.Count > 0 && outcomes.TrueForAll(entry => entry.Outcome is "error" or "timeout")
         select new LedgerCheck($"{module.Name} had a successful call", false, $"every call failed: {Describe(outcomes)}");

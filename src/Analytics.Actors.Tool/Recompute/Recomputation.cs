@@ -18,7 +18,7 @@ internal static class Recomputation
         CancellationToken cancellation)
     {
         await using var modules = LocalModules.Load(request.Pipeline, code, error, warn: _ => { });
-        foreach (var enabled in request.Pipeline.Modules.Values.Where(declared => declared.Enabled).Concat(request.Pipeline.Handlers))
+        foreach (var enabled in request.Pipeline.Callables)
             await RequireCodeAsync(enabled.Name, modules.ByName.GetValueOrDefault(enabled.Name), code, cancellation).ConfigureAwait(false);
 
         var (stateful, _) = await modules.FindStateUseAsync(cancellation).ConfigureAwait(false);

@@ -175,8 +175,7 @@ internal sealed class ShardSuspensions(
             if (!reader.IsNotAwaited(module.OutputTopic)) AddWithDependents(reader.Name);
     }
 
-    private ModuleConfiguration? Find(string name) =>
-        settings.Pipeline.Modules.Values.Concat(settings.Pipeline.Handlers).FirstOrDefault(module => module.Enabled && module.Name == name);
+    private ModuleConfiguration? Find(string name) => settings.Pipeline.Callables.FirstOrDefault(module => module.Name == name);
 
     private void SendToAll(DeadlineHold? hold, FailureEvidence? counted, List<NodeEffect> effects)
     {

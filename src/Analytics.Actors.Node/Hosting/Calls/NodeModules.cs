@@ -32,8 +32,7 @@ internal sealed class NodeModules(ModuleLoader loader, NodeDependencies dependen
     }
 
     public IEnumerable<ModuleReading> Read(IReadOnlyList<ModuleOutage> outages) =>
-        from module in pipeline?.Modules.Values.Concat(pipeline.Handlers) ?? []
-        where module.Enabled
+        from module in pipeline?.Callables ?? []
         let workers = (all.GetValueOrDefault(module.Name) as PythonModule)?.Workers
         let outage = outages.FirstOrDefault(one => one.Module == module.Name)
         select new ModuleReading(module.Name, outage, workers is null ? null : () => workers.MemoryBytes);

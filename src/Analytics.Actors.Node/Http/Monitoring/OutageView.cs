@@ -24,7 +24,7 @@ internal sealed record OutageView(
     /// <summary>Returns the outages on this node.</summary>
     public static async Task<IReadOnlyList<OutageView>> ReadAsync(IModuleAccess node, ShardRouter? shards)
     {
-        var enabled = node.Pipeline.Modules.Values.Concat(node.Pipeline.Handlers).Where(module => module.Enabled).Select(module => module.Name);
+        var enabled = node.Pipeline.Callables.Select(module => module.Name);
         if (shards is null || node.Calls?.Outages.IntersectBy(enabled, outage => outage.Module).ToList() is not [_, ..] outages) return [];
         var counts = await shards.SelectManyAsync(shard => shard.Calls.Pending.CountBy(call => call.Trigger.Module)).ConfigureAwait(false);
         var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
