@@ -24,6 +24,7 @@ internal static class TopicWindows
         { Shape: ShapeKind.Devices } or { Mode: UpdateMode.Merge, Shape: not ShapeKind.Aligned } => new MergeWindow(context),
         // Tariffs have a validity period, which needs this window type even if they are not merged.
         { Shape: ShapeKind.Tariff, Mode: UpdateMode.Append, IsSpanContent: false } => new MergeWindow(context),
+        { Shape: ShapeKind.Fields, Mode: UpdateMode.Append, Window: > 1, IsSpanContent: false } => new ListWindow(context),
         _ => new AppendWindow(context),
     };
 
@@ -45,6 +46,9 @@ internal static class TopicWindows
         {
             case (AppendWindow append, WindowState.KindOneofCase.Entries):
                 append.Restore(saved.Entries);
+                break;
+            case (ListWindow lists, WindowState.KindOneofCase.Entries):
+                lists.Restore(saved.Entries);
                 break;
             case (GridWindow grid, WindowState.KindOneofCase.Grid):
                 grid.Restore(saved.Grid);

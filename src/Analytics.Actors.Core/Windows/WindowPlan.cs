@@ -111,6 +111,9 @@ internal sealed class WindowPlan
     /// </summary>
     public string[] LastNames { get; set; } = [];
 
+    /// <summary>Like <see cref="LastNames"/>, for the fragments that have one list per field.</summary>
+    public string[] LastListNames { get; set; } = [];
+
     /// <summary>Locates the fields of an item.</summary>
     public FieldLocator Locator { get; }
 

@@ -1,11 +1,14 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using System.Runtime.InteropServices;
 using System.Text;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Records.Json;
+using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Grids;
+using Analytics.Actors.Core.Windows.Shaping;
 
 namespace Analytics.Actors.Node.Workers;
 
@@ -102,10 +105,7 @@ internal sealed class ArrayInput : IDisposable
         {
             AddText(field.Name);
             path.Add(field.Name);
-            var fragment = input.Fragments[field.Owner].Fragment!;
-            if (fragment is GridFragment grid) AddGridField(grid, field.Name, rules[field.Name]);
-            else if (fragment is NestedGridFragment nested) AddGrid(nested.Grid, rules[field.Name]);
-            else AddValue(fragment.GetJson(field.Name).Span, rules[field.Name]);
+            AddField(input.Fragments[field.Owner].Fragment!, field.Name, rules[field.Name]);
             path.Clear();
         }
 
@@ -124,21 +124,37 @@ internal sealed class ArrayInput : IDisposable
         pickle.Add(Pickle.EndObject);
     }
 
-    private void AddGrid(GridFragment grid, ArrayFields rules)
+    private void AddField(InputFragment fragment, string name, ArrayFields rules)
+    {
+        if (fragment is GridFragment grid) AddGridField(grid, name, rules);
+        else if (fragment is NestedFragment nested) AddNested(nested.Inner, rules);
+        else if (fragment is not ListFragment lists || !TryAddList(lists, name, rules.Rule)) AddValue(fragment.GetJson(name).Span, rules);
+    }
+
+    private void AddNested(InputFragment inner, ArrayFields rules)
     {
         pickle.Add(Pickle.StartObject);
-        foreach (var name in grid.Names)
+        foreach (var name in inner.Names)
         {
             AddText(name);
             path.Add(name);
-            AddGridField(grid, name, rules[name]);
+            AddField(inner, name, rules[name]);
             path.RemoveAt(path.Count - 1);
         }
 
         pickle.Add(Pickle.EndObject);
     }
 
-    // This shortcut must give the same result as AddValue gives for the field's JSON, which is what a checkpoint stores.
+    private bool TryAddList(ListFragment lists, string name, ArrayRule rule)
+    {
+        if (rule is ArrayRule.Plain or ArrayRule.Times || (rule == ArrayRule.ByContent && ArrayFields.IsIdentifier(name))) return false;
+        if (!lists.TryGetNumbers(name, out var series, out var hasRows)) return false;
+        elements.Add(MemoryMarshal.AsBytes(series.Values.Span));
+        AddArray(new ArrayShape(hasRows ? ArrayKind.Matrix : ArrayKind.Vector, series.Rows, series.Columns));
+        return true;
+    }
+
+    // This shortcut and TryAddList must give the same result as AddValue gives for the field's JSON, which is what a checkpoint stores.
     private void AddGridField(GridFragment grid, string name, ArrayFields rules)
     {
         if (rules.Rule == ArrayRule.Times && name == grid.Names[0])

@@ -115,7 +115,7 @@ internal sealed class GridFragment : InputFragment
             Array.IndexOf(names, name) is var index && index > Math.Max(0, keysAt) ? Column(index) : null);
 
     /// <summary>Nests all fields in one object with the given name. Returns this fragment if the name is null.</summary>
-    public InputFragment NestUnder(string? name) => name is null ? this : new NestedGridFragment(name, this);
+    public InputFragment NestUnder(string? name) => name is null ? this : new NestedFragment(name, this);
 
     private int CountFilledPeriods()
     {

@@ -30,7 +30,7 @@ internal sealed class AppendWindow : TopicWindow
     }
 
     /// <summary>The entries, oldest first.</summary>
-    internal ReadOnlySpan<Entry> Entries => Slots[..count];
+    private ReadOnlySpan<Entry> Entries => Slots[..count];
 
     private bool Merges => Topic.Mode == UpdateMode.Merge;
 

@@ -19,22 +19,27 @@ internal static class FieldsShape
     {
         var topic = plan.Topic;
         // A module that is called for an event-time window always receives lists, even for a single entry.
-        var isList = (topic.Pad && topic.Window > 1) || topic.IsSpanContent;
-        if (plan.Fields.Length == 0)
-        {
-            if (entries.Length == 1 && !isList) return ShapeFlat(plan, entries[0].Item);
-            return ShapeAllFields(plan, entries);
-        }
+        if (entries.Length == 1 && !(topic.Pad && topic.Window > 1) && !topic.IsSpanContent) return ShapeOne(plan, entries[0].Item);
+        var columns = new ListColumns(plan);
+        foreach (ref readonly var entry in entries) columns.Add(entry.TimeMs, entry.Item);
+        return columns.ToFragment();
+    }
 
-        return entries.Length == 1 && !isList ? ShapeOne(plan, entries[0].Item) : ShapeLists(plan, entries);
+    /// <summary>Returns the selected fields of one entry, which are no lists.</summary>
+    public static JsonFragment? ShapeOne(WindowPlan plan, ReadOnlyMemory<byte> item)
+    {
+        if (plan.Fields.Length == 0) return ShapeFlat(plan, item);
+        var builder = new FragmentBuilder(plan, plan.Fields.Length);
+        AddFields(plan, item, Locate(plan, item, stackalloc JsonSlice[SlotsOnStack]), ref builder);
+        return builder.ToFragment();
     }
 
     /// <summary>Returns all fields of one entry.</summary>
-    public static InputFragment? ShapeFlat(WindowPlan plan, ReadOnlyMemory<byte> item)
+    public static JsonFragment? ShapeFlat(WindowPlan plan, ReadOnlyMemory<byte> item)
     {
         if (JsonFragment.TryParseKnown(item, plan.LastNames) is { } known) return known;
         if (!JsonFragment.TryParse(item, out var fragment)) throw new ShapeException("The entry is not valid JSON.");
-        plan.LastNames = [.. fragment.Names];
+        plan.LastNames = fragment.NameArray;
         return fragment.Names.Count == 0 ? null : fragment;
     }
 
@@ -76,13 +81,6 @@ internal static class FieldsShape
         json.EndObject();
     }
 
-    private static InputFragment? ShapeOne(WindowPlan plan, ReadOnlyMemory<byte> item)
-    {
-        var builder = new FragmentBuilder(plan, plan.Fields.Length);
-        AddFields(plan, item, Locate(plan, item, stackalloc JsonSlice[SlotsOnStack]), ref builder);
-        return builder.ToFragment();
-    }
-
     private static void AddFields(WindowPlan plan, ReadOnlyMemory<byte> item, Span<JsonSlice> found, ref FragmentBuilder builder)
     {
         foreach (var field in plan.Fields)
@@ -92,80 +90,8 @@ internal static class FieldsShape
         }
     }
 
-    private static InputFragment? ShapeLists(WindowPlan plan, ReadOnlySpan<Entry> entries)
-    {
-        var columns = new ReadOnlyMemory<byte>[plan.Fields.Length][];
-        for (var field = 0; field < columns.Length; field++) columns[field] = new ReadOnlyMemory<byte>[entries.Length];
-        var found = new JsonSlice[plan.Locator.SlotCount];
-        for (var i = 0; i < entries.Length; i++)
-        {
-            Locate(plan, entries[i].Item, found);
-            for (var field = 0; field < columns.Length; field++)
-                columns[field][i] = Value(plan.Topic, plan.Fields[field], entries[i].Item, found);
-        }
-
-        var times = Times(entries);
-        var builder = new FragmentBuilder(plan, columns.Length);
-        for (var field = 0; field < columns.Length; field++)
-        {
-            if (Array.TrueForAll(columns[field], value => value.IsEmpty)) continue;
-            builder.Add(plan.Fields[field].Name, List(plan.Topic, columns[field], times));
-        }
-
-        return WithPadding(plan.Topic, builder.ToFragment(), entries.Length);
-    }
-
-    private static InputFragment? ShapeAllFields(WindowPlan plan, ReadOnlySpan<Entry> entries)
-    {
-        var columns = new Dictionary<string, ReadOnlyMemory<byte>[]>(StringComparer.Ordinal);
-        var names = new List<string>();
-        for (var i = 0; i < entries.Length; i++)
-        {
-            if (ShapeFlat(plan, entries[i].Item) is not { } fragment) continue;
-            foreach (var name in fragment.Names)
-            {
-                if (!columns.TryGetValue(name, out var column))
-                {
-                    columns[name] = column = new ReadOnlyMemory<byte>[entries.Length];
-                    names.Add(name);
-                }
-
-                column[i] = fragment.GetJson(name);
-            }
-        }
-
-        var times = Times(entries);
-        var builder = new FragmentBuilder(plan, names.Count);
-        foreach (var name in names) builder.Add(name, List(plan.Topic, columns[name], times));
-        return WithPadding(plan.Topic, builder.ToFragment(), entries.Length);
-    }
-
-    private static InputFragment? WithPadding(TopicConfiguration topic, JsonFragment? lists, int entries) =>
-        lists is not null && topic.Pad ? new FilledFragment(lists, Math.Max(0, topic.Window - entries)) : lists;
-
-    /// <summary>Returns the entry times, or an empty array if they are not ascending. The entries then count as evenly spaced.</summary>
-    private static long[] Times(ReadOnlySpan<Entry> entries)
-    {
-        var times = new long[entries.Length];
-        for (var i = 0; i < times.Length; i++)
-        {
-            times[i] = entries[i].TimeMs;
-            if (i > 0 && times[i] <= times[i - 1]) return [];
-        }
-
-        return times;
-    }
-
-    private static byte[] List(TopicConfiguration topic, ReadOnlyMemory<byte>[] values, long[] times)
-    {
-        if (topic.Pad) values = Fill.Pad(values, times, topic.Window, topic.Fill);
-        else Fill.Values(values, times, topic.Fill);
-        var json = new JsonBuilder().StartList();
-        foreach (var value in values) json.Value(value.Span);
-        return json.EndList().ToArray();
-    }
-
-    private static ReadOnlyMemory<byte> Value(TopicConfiguration topic, FieldPlan field, ReadOnlyMemory<byte> item, Span<JsonSlice> found)
+    /// <summary>Returns the JSON of a selected field, or empty memory if the item lacks it.</summary>
+    public static ReadOnlyMemory<byte> Value(TopicConfiguration topic, FieldPlan field, ReadOnlyMemory<byte> item, Span<JsonSlice> found)
     {
         var slice = found[field.Slot];
         if (slice.IsPresent && !field.IsIndex) return field.Numbers is null ? slice.Of(item) : ApplyRules(field.Numbers, slice.Of(item));
@@ -201,8 +127,8 @@ internal static class FieldsShape
         return json.EndList().ToArray();
     }
 
-    // Returns the positions of the plan's fields. They are stored in the buffer if it is large enough.
-    private static Span<JsonSlice> Locate(WindowPlan plan, ReadOnlyMemory<byte> item, Span<JsonSlice> buffer)
+    /// <summary>Returns the positions of the plan's fields. They are stored in the buffer if it is large enough.</summary>
+    public static Span<JsonSlice> Locate(WindowPlan plan, ReadOnlyMemory<byte> item, Span<JsonSlice> buffer)
     {
         var found = JsonSlice.Buffer(buffer, plan.Locator.SlotCount);
         return plan.Locator.TryLocate(item.Span, found) ? found : throw new ShapeException("The entry is not valid JSON.");

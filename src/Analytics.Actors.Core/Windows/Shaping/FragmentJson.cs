@@ -27,10 +27,6 @@ internal static class FragmentJson
         [.. fragment?.Names ?? [], name], [.. fragment?.Names.Select(fragment.GetJson) ?? [], json]);
 
     /// <summary>Nests all fields in one object with the given name. Returns the fragment unchanged if the name is null.</summary>
-    internal static InputFragment NestUnder(this InputFragment fragment, string? name)
-    {
-        if (name is null) return fragment;
-        var nested = new JsonFragment([name], [fragment.ToJsonObject()]);
-        return fragment.FilledPeriods is { } filled ? new FilledFragment(nested, filled, fragment.FindMeasured) : nested;
-    }
+    internal static InputFragment NestUnder(this InputFragment fragment, string? name) =>
+        name is null ? fragment : fragment is JsonFragment ? new JsonFragment([name], [fragment.ToJsonObject()]) : new NestedFragment(name, fragment);
 }

@@ -25,6 +25,9 @@ internal sealed class JsonFragment : InputFragment
 
     public override IReadOnlyList<string> Names => names;
 
+    /// <summary>The array of <see cref="Names"/>, which must not be modified.</summary>
+    public string[] NameArray => names;
+
     internal override long SizeBytes
     {
         get
@@ -40,6 +43,8 @@ internal sealed class JsonFragment : InputFragment
         var index = Array.IndexOf(names, name);
         return index < 0 ? default : values[index];
     }
+
+    public ReadOnlyMemory<byte> JsonAt(int index) => values[index];
 
     public override bool TryGetSeries(string name, out NumericSeries series) => SeriesParser.TryParse(GetJson(name).Span, out series);
 

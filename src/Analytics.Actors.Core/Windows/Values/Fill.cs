@@ -57,6 +57,13 @@ internal static class Fill
         }
     }
 
+    /// <summary>Fills a sequence of numbers in place, with the same result as <see cref="Values"/>. NaN marks a missing value.</summary>
+    public static void Numbers(Span<double> values, ReadOnlySpan<long> times, FillStrategy strategy)
+    {
+        var sequence = new NumberColumn(values, null, 0, 1);
+        Apply(ref sequence, times, strategy);
+    }
+
     private static void Apply<T>(ref T sequence, ReadOnlySpan<long> times, FillStrategy strategy)
         where T : IFillSequence, allows ref struct
     {
@@ -119,8 +126,10 @@ internal static class Fill
         void Interpolate(int before, int after, double weight, int to);
     }
 
-    private readonly ref struct NumberColumn(double[] values, Dictionary<int, byte[]>? exact, int offset, int stride) : IFillSequence
+    private readonly ref struct NumberColumn(Span<double> values, Dictionary<int, byte[]>? exact, int offset, int stride) : IFillSequence
     {
+        private readonly Span<double> values = values;
+
         public int Count => values.Length / stride;
         public bool IsNumeric => true;
         public bool IsKnown(int index) => !double.IsNaN(values[At(index)]);

@@ -60,6 +60,7 @@ internal static class SeriesParser
         return true;
     }
 
-    private static double Read(ReadOnlySpan<byte> number) =>
+    /// <summary>Reads one JSON number.</summary>
+    public static double Read(ReadOnlySpan<byte> number) =>
         GridNumber.TryRead(number, 0, out var plain) == number.Length ? plain.Value : JsonText.ReadNumber(number, out _);
 }

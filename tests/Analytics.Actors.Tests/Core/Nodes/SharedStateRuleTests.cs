@@ -33,7 +33,7 @@ public class SharedStateRuleTests
     private static readonly string[] Caches =
     [
         "EnvelopePlan.asList", "EnvelopePlan.schema", "FieldNameCache.Table", "FieldNameCache.misses", "PipelineConfiguration.plans", "WindowPlan.LastNames",
-        "WindowPlan.schema", "PipelineConfiguration.groups",
+        "WindowPlan.schema", "WindowPlan.LastListNames", "PipelineConfiguration.groups",
     ];
 
     [Fact]

@@ -1,7 +1,7 @@
 using System.Text;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Windows;
-using Analytics.Actors.Core.Windows.Items;
 using Analytics.Actors.Core.Windows.Shaping;
 
 namespace Analytics.Actors.Tests.Core.Windows;
@@ -15,9 +15,9 @@ public class EntryWindowTests
     [Fact]
     public void The_newest_entries_stay_in_order_of_arrival()
     {
-        var window = (AppendWindow)DefaultTopics.Window(Meter with { Window = 3 });
+        var window = DefaultTopics.Window(Meter with { Window = 3 });
         for (var i = 0; i < 5; i++) window.Apply([Power(i)], NowMs - i, NowMs).Changed.ShouldBeTrue();
-        window.Entries.ToArray().Select(entry => NowMs - entry.TimeMs).ShouldBe([2L, 3, 4]);
+        WindowState.Parser.ParseFrom(window.Save()).Entries.Entries.Select(entry => NowMs - entry.TimeMs).ShouldBe([2L, 3, 4]);
         window.NewestTimeMs.ShouldBe(NowMs - 2);
         Json(window).ShouldBe("""{"meterId":[null,null,null],"meterPower":[2,3,4],"rmeterLimitPower":[null,null,null]}""");
     }

@@ -223,8 +223,8 @@ public class GoldenWindowTests
             var raw = vector["expected"]!["raw_windows"]![topic]!.AsArray();
             switch (run.Windows[topic])
             {
-                case AppendWindow window:
-                    HeldEntries(window, topic, raw);
+                case AppendWindow or ListWindow:
+                    HeldEntries(WindowState.Parser.ParseFrom(run.Windows[topic].Save()).Entries.Entries, topic, raw);
                     break;
                 case MergeWindow { Topic.Shape: ShapeKind.Devices } window:
                     // The saved state has no device list if all devices have expired.
@@ -250,15 +250,15 @@ public class GoldenWindowTests
         }
     }
 
-    private static void HeldEntries(AppendWindow window, string topic, JsonArray raw)
+    private static void HeldEntries(IReadOnlyList<EntryState> entries, string topic, JsonArray raw)
     {
-        window.Entries.Length.ShouldBe(raw.Count, topic);
+        entries.Count.ShouldBe(raw.Count, topic);
         for (var i = 0; i < raw.Count; i++)
         {
             // The reference stores a tariff event as one entry that is a list. Here, the entry is the newest item of that list.
             var payload = raw[i]![0] is JsonArray items ? items[^1] : raw[i]![0];
-            Golden.Difference(payload, JsonNode.Parse(window.Entries[i].Item.Span)).ShouldBeNull(topic);
-            window.Entries[i].TimeMs.ShouldBe((long)raw[i]![1]! * 1000, topic);
+            Golden.Difference(payload, JsonNode.Parse(entries[i].Item.Span)).ShouldBeNull(topic);
+            entries[i].TimeMs.ShouldBe((long)raw[i]![1]! * 1000, topic);
         }
     }
 

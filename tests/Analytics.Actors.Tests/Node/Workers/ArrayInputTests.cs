@@ -125,6 +125,36 @@ public sealed class ArrayInputTests
         }
     }
 
+    [NumPyTheory]
+    [InlineData("\"pad\": true, \"fill\": \"zero\"")]
+    [InlineData("\"pad\": true, \"fill\": \"linear\"")]
+    [InlineData("\"pad\": false")]
+    [InlineData("\"fields\": [\"kw\", \"gunId\"]")]
+    public async Task A_list_from_a_checkpoint_is_encoded_like_the_window(string options)
+    {
+        var topic = $"\"window\": 4, {options}";
+        string[][] kinds =
+        [
+            ["0", "-1.25", "7", "1e-7"], ["null", "2", "-0", "-0.0"], ["null"], ["1734000000000000001", "9007199254740993", "1e999", "3"],
+            ["[1,2]", "[null,0.5]"], ["[1]", "[]", "[[2]]", "null", "5"], ["\"7\"", "true", "8"],
+        ];
+        List<InputFragment> fragments = [];
+        for (var round = 0; round < 300; round++)
+        {
+            var values = random.Pick(kinds);
+            var live = Shape(topic, [.. Enumerable.Range(0, random.Next(1, 7)).Select(_ => $$"""{"kw":{{random.Pick(values)}},"gunId":{{round}}}""")]);
+            var saved = new CapturedTopic();
+            SavedFragments.Save(live, saved, null);
+            fragments.AddRange(live, SavedFragments.Load(saved)!);
+        }
+
+        var seen = await ShowAsync(Rules(topic), fragments);
+
+        seen.Length.ShouldBe(fragments.Count);
+        seen.Chunk(2).Where(pair => pair[0] != pair[1]).ShouldBeEmpty();
+        seen.ShouldContain(line => line.Contains("kw=float64(4,)"));
+    }
+
     [NumPyFact]
     public async Task Random_values_equal_their_JSON_form()
     {

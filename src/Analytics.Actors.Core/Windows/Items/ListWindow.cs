@@ -1,0 +1,182 @@
+using System.Text;
+using System.Text.Json;
+using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Records.Json;
+using Analytics.Actors.Core.Windows.Shaping;
+using Analytics.Actors.Core.Windows.Validation;
+using Analytics.Actors.Core.Windows.Values;
+
+namespace Analytics.Actors.Core.Windows.Items;
+
+/// <summary>
+/// A window of several entries in mode <c>append</c> with the shape <c>fields</c>. It follows the rules of <see cref="AppendWindow"/> and has the same
+/// stored state, but the cost of an event does not depend on its length. An entry is parsed once, for the first input that contains it.
+/// </summary>
+internal sealed class ListWindow(WindowContext context) : TopicWindow(context)
+{
+    private EntryLog log;
+
+    // The columns hold the first entries of the log, which have this size.
+    private ListColumns? columns;
+    private int parsedBytes;
+
+    private long lastMs;
+
+    // The times ascend after this many of the oldest entries.
+    private int unorderedCount;
+
+    public override bool IsEmpty => log.Count == 0;
+
+    public override long? NewestTimeMs => IsEmpty ? null : unorderedCount == 0 ? lastMs : TimeRange().NewestMs;
+
+    public override long SizeBytes => log.Bytes.Length;
+
+    public override WindowChange Apply(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs)
+    {
+        List<RejectedItem>? rejected = null;
+        var times = Context.Times;
+        times.Begin(recordTimeMs, nowMs);
+        // All items are read before the window changes, because reading may throw.
+        SmallList<(long TimeMs, bool HasOwnTime, ReadOnlyMemory<byte> Item)> accepted = default;
+        for (var index = 0; index < items.Length; index++)
+        {
+            var item = items[index];
+            if (ItemValidator.CheckNew(Context, ref item, index, ref rejected, out _, out var time) is { } reason)
+                (rejected ??= []).Add(new RejectedItem(index, reason, items[index]));
+            else if (times.EntryMs(time) is var timeMs && !times.IsTooOld(timeMs)) accepted.Add((timeMs, time is not null, item));
+        }
+
+        var changed = false;
+        for (var index = 0; index < accepted.Count; index++)
+        {
+            var (timeMs, hasOwnTime, item) = accepted[index];
+            if (!hasOwnTime || IsEmpty || lastMs <= timeMs) Append(timeMs, item.Span);
+            else if (!TryInsert(timeMs, item.Span)) continue;
+            changed = true;
+        }
+
+        if (changed) MarkChanged();
+        return new WindowChange(changed, rejected ?? (IReadOnlyList<RejectedItem>)[]);
+    }
+
+    public override bool Expire(long nowMs)
+    {
+        if (Topic.TtlMs is not { } ttl) return false;
+        var (sinceMs, before) = (nowMs - ttl, log.Count);
+        while (!IsEmpty && FirstMs() < sinceMs) DropFirst();
+        if (unorderedCount > 0 && TimeRange().OldestMs < sinceMs)
+        {
+            var all = log;
+            (log, columns, unorderedCount) = (default, null, 0);
+            for (var offset = 0; offset < all.Bytes.Length;)
+                if (all.Read(ref offset) is var (timeMs, item) && timeMs >= sinceMs) Append(timeMs, item.Span);
+        }
+
+        if (log.Count == before) return false;
+        if (IsEmpty) (log, columns) = (default, null);
+        MarkChanged();
+        return true;
+    }
+
+    /// <summary>Restores the newest entries that the topic's current configuration accepts.</summary>
+    internal void Restore(EntriesState state)
+    {
+        foreach (var entry in state.Entries)
+        {
+            var item = entry.Item.Memory;
+            if (ItemValidator.CheckStored(Context, ref item, out _)) Append(entry.TimeMs, item.Span);
+        }
+
+        MarkChanged();
+    }
+
+    internal override string? NewestText(FieldLocator locator)
+    {
+        ReadOnlySpan<byte> item = [];
+        for (var offset = 0; offset < log.Bytes.Length;) item = log.Read(ref offset).Item.Span;
+        return locator.First(item) is { Kind: JsonTokenType.String } found ? Encoding.UTF8.GetString(JsonText.Unescape(found.Of(item))) : null;
+    }
+
+    protected override InputFragment? ShapeCore()
+    {
+        var offset = 0;
+        // The fields of a single entry are no lists, and refer to its bytes.
+        if (log.Count == 1 && !Topic.Pad) return FieldsShape.ShapeOne(Plan, log.Read(ref offset).Item.ToArray())?.NestUnder(Topic.ShapeField);
+
+        // An exception must discard the columns.
+        (var parsed, offset, columns) = (columns ?? new ListColumns(Plan), columns is null ? 0 : parsedBytes, null);
+        while (offset < log.Bytes.Length)
+        {
+            var (timeMs, item) = log.Read(ref offset);
+            parsed.Add(timeMs, item);
+        }
+
+        (columns, parsedBytes) = (parsed, offset);
+        return parsed.ToFragment()?.NestUnder(Topic.ShapeField);
+    }
+
+    private protected override void Save(StateWriter state)
+    {
+        state.Raw(log.Bytes);
+        state.Close(WindowState.EntriesFieldNumber, 0);
+    }
+
+    private void Append(long timeMs, ReadOnlySpan<byte> item)
+    {
+        if (log.Count == Topic.Window) DropFirst();
+        if (timeMs < lastMs) unorderedCount = log.Count;
+        log.Insert(log.Bytes.Length, timeMs, item);
+        lastMs = timeMs;
+    }
+
+    // Inserts an item after the last entry that is not newer. Returns false if the window is full of newer entries.
+    private bool TryInsert(long timeMs, ReadOnlySpan<byte> item)
+    {
+        var (place, placeOffset) = (0, 0);
+        for (int index = 0, offset = 0; index < log.Count; index++)
+        {
+            if (log.Read(ref offset).TimeMs <= timeMs) (place, placeOffset) = (index + 1, offset);
+            else if (index >= unorderedCount) break;
+        }
+
+        if (place == 0 && log.Count == Topic.Window)
+        {
+            Context.Times.WarnOutdated(timeMs);
+            return false;
+        }
+
+        while (columns?.Count > place) columns.DropLast();
+        parsedBytes = Math.Min(parsedBytes, placeOffset);
+        if (place < unorderedCount) unorderedCount++;
+        log.Insert(placeOffset, timeMs, item);
+        if (log.Count > Topic.Window) DropFirst();
+        return true;
+    }
+
+    private void DropFirst()
+    {
+        parsedBytes = Math.Max(0, parsedBytes - log.DropFirst());
+        if (columns?.Count > 0) columns.DropFirst();
+        if (unorderedCount > 0) unorderedCount--;
+    }
+
+    private long FirstMs()
+    {
+        var offset = 0;
+        return log.Read(ref offset).TimeMs;
+    }
+
+    // The entries after the first of the ascending ones lie between that entry and the last one.
+    private (long OldestMs, long NewestMs) TimeRange()
+    {
+        var (oldestMs, newestMs) = (lastMs, lastMs);
+        for (int index = 0, offset = 0; index <= unorderedCount; index++)
+        {
+            var timeMs = log.Read(ref offset).TimeMs;
+            (oldestMs, newestMs) = (Math.Min(oldestMs, timeMs), Math.Max(newestMs, timeMs));
+        }
+
+        return (oldestMs, newestMs);
+    }
+}

@@ -1,0 +1,141 @@
+using System.Runtime.CompilerServices;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records.Json;
+using Analytics.Actors.Core.Windows.Values;
+
+namespace Analytics.Actors.Core.Windows.Shaping;
+
+/// <summary>
+/// Builds the shape <c>fields</c> of several entries, which has one list per field. A window adds and drops single entries, so the cost of a change does
+/// not depend on the number of entries.
+/// </summary>
+internal sealed class ListColumns(WindowPlan plan)
+{
+    private ListColumn[] columns = Array.ConvertAll(plan.Fields, static field => new ListColumn(field.Name));
+
+    // Only linear fill needs the times.
+    private SlidingBuffer<long> times;
+
+    // The field names of each entry, if the topic selects no fields.
+    private SlidingBuffer<string[]> names;
+
+    /// <summary>The number of entries.</summary>
+    public int Count { get; private set; }
+
+    private bool HasTimes => plan.Topic.Fill == FillStrategy.Linear;
+
+    private bool HasAllFields => plan.Fields.Length == 0;
+
+    /// <summary>Adds the newest entry. The columns are unusable after an exception.</summary>
+    [SkipLocalsInit]
+    public void Add(long timeMs, ReadOnlyMemory<byte> item)
+    {
+        if (HasAllFields)
+        {
+            AddAllFields(FieldsShape.ShapeFlat(plan, item));
+        }
+        else
+        {
+            var found = FieldsShape.Locate(plan, item, stackalloc JsonSlice[16]);
+            for (var index = 0; index < columns.Length; index++)
+                columns[index].Add(FieldsShape.Value(plan.Topic, plan.Fields[index], item, found).Span, plan.Topic.Fill);
+        }
+
+        if (HasTimes) times.Append(1)[0] = timeMs;
+        Count++;
+    }
+
+    public void DropFirst()
+    {
+        foreach (ref var column in columns.AsSpan()) column.DropFirst();
+        if (HasTimes) times.DropFirst(1);
+        if (HasAllFields) names.DropFirst(1);
+        Count--;
+    }
+
+    /// <inheritdoc cref="ListColumn.DropLast"/>
+    public void DropLast()
+    {
+        foreach (ref var column in columns.AsSpan()) column.DropLast();
+        if (HasTimes) times.DropLast(1);
+        if (HasAllFields) names.DropLast(1);
+        Count--;
+    }
+
+    /// <summary>Returns the lists of the fields that any entry has, or null if there are none.</summary>
+    public ListFragment? ToFragment()
+    {
+        if (HasAllFields) SortByFirstAppearance();
+        var (presentCount, isKnown) = (0, true);
+        var known = plan.LastListNames;
+        foreach (ref readonly var column in columns.AsSpan())
+        {
+            if (!column.IsPresent) continue;
+            isKnown &= presentCount < known.Length && known[presentCount] == column.Name;
+            presentCount++;
+        }
+
+        if (presentCount == 0) return null;
+        if (!isKnown || presentCount != known.Length)
+            plan.LastListNames = known = [.. columns.Where(static column => column.IsPresent).Select(static column => column.Name)];
+        var lists = new ListValues[presentCount];
+        presentCount = 0;
+        foreach (ref readonly var column in columns.AsSpan())
+            if (column.IsPresent) lists[presentCount++] = column.Snapshot();
+        return new ListFragment(plan.Topic, known, lists, Count, times.Memory);
+    }
+
+    private void AddAllFields(JsonFragment? entry)
+    {
+        var own = entry?.NameArray ?? [];
+        names.Append(1)[0] = own;
+        if (StartsColumns(own))
+        {
+            for (var index = 0; index < columns.Length; index++) columns[index].Add(index < own.Length ? entry!.JsonAt(index).Span : [], plan.Topic.Fill);
+            return;
+        }
+
+        var positions = own.Index().ToDictionary(static field => field.Item, static field => field.Index, StringComparer.Ordinal);
+        columns = [.. columns, .. own.Except(columns.Select(static column => column.Name)).Select(NewColumn)];
+        foreach (ref var column in columns.AsSpan())
+            column.Add(positions.TryGetValue(column.Name, out var position) ? entry!.JsonAt(position).Span : [], plan.Topic.Fill);
+    }
+
+    private ListColumn NewColumn(string name)
+    {
+        var column = new ListColumn(name);
+        for (var entry = 0; entry < Count; entry++) column.Add([], plan.Topic.Fill);
+        return column;
+    }
+
+    private bool StartsColumns(string[] fields)
+    {
+        if (fields.Length > columns.Length) return false;
+        for (var index = 0; index < fields.Length; index++)
+            if (fields[index] != columns[index].Name) return false;
+        return true;
+    }
+
+    // Also removes the columns that no entry has any more.
+    private void SortByFirstAppearance()
+    {
+        var sorted = 0;
+        foreach (var fields in names.Span)
+        {
+            if (!StartsColumns(fields)) break;
+            if ((sorted = Math.Max(sorted, fields.Length)) == columns.Length) return;
+        }
+
+        var byName = columns.ToDictionary(static column => column.Name, StringComparer.Ordinal);
+        List<ListColumn> ordered = [];
+        string[]? previous = null;
+        foreach (var fields in names.Span)
+        {
+            if (fields == previous) continue;
+            foreach (var name in previous = fields)
+                if (byName.Remove(name, out var column)) ordered.Add(column);
+        }
+
+        columns = [.. ordered];
+    }
+}
