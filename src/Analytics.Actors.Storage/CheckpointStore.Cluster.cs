@@ -22,7 +22,7 @@ partial class CheckpointStore
     public ValueTask<IReadOnlyList<NodeRow>> ReadNodesAsync(CancellationToken cancellation) =>
         QueryAsync(NodeQueries.ReadAsync, cancellation);
 
-    public ValueTask<bool> AllowsCallRowsAsync(CancellationToken cancellation) => QueryAsync(MembershipQueries.AllowsCallRowsAsync, cancellation);
+    public ValueTask<bool> IsUpgradeCompleteAsync(CancellationToken cancellation) => QueryAsync(MembershipQueries.IsUpgradeCompleteAsync, cancellation);
 
     public ValueTask<IReadOnlyList<ShardOwnerRow>> ReadOwnersAsync(CancellationToken cancellation) =>
         QueryAsync(NodeQueries.ReadOwnersAsync, cancellation);

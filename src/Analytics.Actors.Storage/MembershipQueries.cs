@@ -55,7 +55,7 @@ internal static class MembershipQueries
     /// <summary>Queues a query for the running nodes whose release cannot read a change log with patches.</summary>
     public static List<string> QueryNodesWithoutChangeLog(StoreSession session) => session.Query(NodesBefore(Migrations.Patches, session), row => row.Text(0));
 
-    public static async ValueTask<bool> AllowsCallRowsAsync(StoreSession session) =>
+    public static async ValueTask<bool> IsUpgradeCompleteAsync(StoreSession session) =>
         (await session.ReadAsync(NodesBefore(Migrations.CallRows, session), row => row.Text(0)).ConfigureAwait(false)).Count == 0;
 
     private static string NodesBefore(int schema, StoreSession session) =>

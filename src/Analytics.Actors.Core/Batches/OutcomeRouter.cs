@@ -40,36 +40,39 @@ internal sealed class OutcomeRouter(ShardSettings settings, ShardOutputs outputs
             result = default;
         }
 
-        message.Module = module;
+        var isResult = outcome == Outcome.Result;
+        var common = new CommonOutcome(module, pending, outcome, reason, attempt, isResult ? version ?? "" : "", isResult ? forecastStartMs : null);
+        outputs.Recent.Add(new RecentOutcome(nowMs, station, module, pending.BatchId, outcome, reason, attempt, call));
+        var to = pending.ShardOf(module, settings.ShardCount) ?? outputs.Shard.Value;
+        if (to == outputs.Shard.Value) Deliver(common, station, result, call?.TookMs ?? 0, nowMs);
+        else outputs.Forward(to, common, station, result.Span, call?.TookMs ?? 0);
+    }
+
+    private void Deliver(in CommonOutcome common, string station, ReadOnlyMemory<byte> result, long tookMs, long nowMs)
+    {
+        var pending = common.Batch;
+        message.Module = common.Module;
         message.BatchId = pending.BatchId;
         message.Station = station;
-        message.Outcome = outcome;
-        message.Reason = reason;
+        message.Outcome = common.Outcome;
+        message.Reason = common.Reason;
         message.Topic = pending.Source.Topic;
         message.Incarnation = pending.Source.Incarnation;
         message.Partition = pending.Source.Partition;
         message.Offset = pending.Offset;
         message.Result = result.IsEmpty ? ByteString.Empty : UnsafeByteOperations.UnsafeWrap(result);
-        message.Attempt = attempt;
-        message.TookMs = call?.TookMs ?? 0;
+        message.Attempt = common.Attempt;
+        message.TookMs = tookMs;
         message.TraceParent = pending.TraceParent ?? "";
         message.Reprocessed = pending.IsReprocessed;
         message.RecordMs = Math.Max(0, pending.RecordMs);
-        message.Version = outcome == Outcome.Result ? version ?? "" : "";
-        if (outcome != Outcome.Nothing) message.PipelineVersion = PipelineVersion;
+        message.Version = common.Version;
+        if (common.Outcome != Outcome.Nothing) message.PipelineVersion = PipelineVersion;
         else message.ClearPipelineVersion();
-        if (outcome == Outcome.Result && forecastStartMs is { } firstPeriod) message.ForecastStartMs = firstPeriod;
+        if (common.ForecastStartMs is { } firstPeriod) message.ForecastStartMs = firstPeriod;
         else message.ClearForecastStartMs();
         if (pending.WindowStartMs is { } start) message.WindowStartMs = start;
         else message.ClearWindowStartMs();
-        outputs.Recent.Add(new RecentOutcome(nowMs, station, module, pending.BatchId, outcome, reason, attempt, call));
-        var to = pending.ShardOf(module, settings.ShardCount) ?? outputs.Shard.Value;
-        if (to != outputs.Shard.Value)
-        {
-            outputs.Forward(to, message.Clone());
-            return;
-        }
-
         if (settings.DetailedEvents) outputs.Raise(new LocalOutcomeReported(outputs.Shard, message.Clone()));
         batches.AddOutcome(message, pending.IsHome, nowMs);
     }

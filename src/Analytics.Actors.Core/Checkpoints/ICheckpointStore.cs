@@ -195,8 +195,8 @@ internal sealed record ShardCheckpoint
     /// <summary>The configuration version that the owner runs.</summary>
     public long Version { get; init; }
 
-    /// <summary>True if the checkpoint may have <see cref="CallRows"/>. From then on, the store refuses a takeover by an earlier release.</summary>
-    public bool UsesCallRows { get; init; }
+    /// <summary>True if the checkpoint may have formats of schema 15. From then on, the store refuses a takeover by an earlier release.</summary>
+    public bool UsesNewFormats { get; init; }
 
     /// <summary>Throws if a group commit contains two checkpoints of the same shard.</summary>
     public static void RequireOnePerShard(IReadOnlyList<ShardCheckpoint> checkpoints)

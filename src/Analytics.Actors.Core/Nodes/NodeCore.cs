@@ -53,7 +53,7 @@ internal sealed class NodeCore
     private long clockMs;
     private bool isStopping;
     private bool isHolding;
-    private bool mayWriteCallRows;
+    private bool isUpgradeComplete;
     private ShardSettings shardSettings;
     private long requestedVersion;
 
@@ -194,9 +194,9 @@ internal sealed class NodeCore
                 if (!isPeriodic) break;
                 foreach (var slot in slots.Values) Enter(slot).Shard?.UpdateEndOffsets(ends, nowMs);
                 break;
-            case CallRowsAllowed:
-                mayWriteCallRows = true;
-                foreach (var shard in Running) shard.Calls.MayWriteRows = true;
+            case UpgradeCompleted:
+                isUpgradeComplete = true;
+                foreach (var shard in Running) shard.Outputs.UsesNewFormats = true;
                 break;
             case SourceClosed closed: sources.Close(closed.Partition); break;
             case CallReturned returned: Touch(returned.Call.Shard)?.CallReturned(
@@ -380,7 +380,7 @@ internal sealed class NodeCore
         Enter(slot);
         var shard = new Shard(shardSettings, recovered, positions, new TurnBudget(settings.Meter, settings.TurnCostMax), nowMs);
         if (isHolding) shard.Calls.Hold();
-        shard.Calls.MayWriteRows = mayWriteCallRows;
+        shard.Outputs.UsesNewFormats = isUpgradeComplete;
         suspensions.Started(shard, nowMs);
         slot.Shard = shard;
         slot.Phase = ShardPhase.Running;

@@ -23,8 +23,9 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     // The size of an element's protobuf tag and length in its envelope.
     internal const int PieceOverhead = 8;
 
+    private readonly OutcomeGroups outcomes = new(settings.ConfigurationVersion, settings.EnvelopeBytesMax);
+
     // The queued messages, by channel and destination shard.
-    private readonly SortedDictionary<TopicPartition, List<BatchOutcome>> outcomes = [];
     private readonly SortedDictionary<TopicPartition, List<Manifest>> manifests = [];
     private readonly SortedDictionary<TopicPartition, List<RecordEvents>> forwarded = [];
     private readonly Dictionary<(string Kind, TopicPartition Source), string> channelNames = [];
@@ -42,10 +43,13 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     public MergedChannels Channels => field ??= new MergedChannels(settings.Pipeline, Clocks.Groups);
 
     /// <summary>True if outputs wait to be sent, which makes the next checkpoint urgent.</summary>
-    public bool IsWaiting => outcomes.Count > 0 || manifests.Count > 0 || forwarded.Count > 0 || Outbox.IsWaiting;
+    public bool IsWaiting => !outcomes.IsEmpty || manifests.Count > 0 || forwarded.Count > 0 || Outbox.IsWaiting;
 
     /// <summary>The size of the messages for other shards that are not in the outbox yet, in bytes.</summary>
     public long ForwardedBytes { get; private set; }
+
+    /// <summary>True if no node of an earlier release runs, so the shard may write <see cref="CallRows"/> and <see cref="BatchOutcome.Others"/>.</summary>
+    public bool UsesNewFormats { get; set; }
 
     public ShardId Shard => shard;
     public Epoch Epoch => epoch;
@@ -59,10 +63,12 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     }
 
     /// <summary>Queues an outcome for the shard that owns its batch. The next checkpoint puts the outcome into the outbox.</summary>
-    public void Forward(int to, BatchOutcome outcome)
+    public void Forward(int to, in CommonOutcome common, string station, ReadOnlySpan<byte> result, long tookMs)
     {
-        ForwardedBytes += outcome.Result.Length + PieceOverhead;
-        Waiting(outcomes, MessageChannel.Batches, outcome.Topic, outcome.Partition, to).Add(outcome);
+        ForwardedBytes += result.Length + PieceOverhead;
+        if (UsesNewFormats && outcomes.TryJoin(common, station, result, tookMs)) return;
+        var source = common.Batch.Source;
+        outcomes.Begin(DestinationOf(MessageChannel.Batches, source.Topic, source.Partition, to), common, station, result, tookMs);
     }
 
     /// <summary>Queues a record's manifest for the shard that owns its batches. The next checkpoint puts the manifest into the outbox.</summary>
@@ -204,7 +210,7 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
         Pack(forwarded, nowMs, records => new EventsEnvelope { Records = { records } });
         // Manifests go first, because an outcome that finds its batch need not be buffered.
         Pack(manifests, nowMs, announced => new BatchEnvelope { Manifests = { announced } });
-        Pack(outcomes, nowMs, given => new BatchEnvelope { Outcomes = { given } });
+        if (!outcomes.IsEmpty) PackOutcomes(nowMs);
         ForwardedBytes = 0;
     }
 
@@ -237,19 +243,30 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
 
                 var packed = waiting.GetRange(from, end - from);
                 from = end;
-                Outbox.Add(new OutboxEntry(destination, Outbox.NextSequence(destination), null, envelope(packed).ToByteArray(), [], nowMs));
+                Send(destination, envelope(packed).ToByteArray(), nowMs);
             }
         }
 
         channels.Clear();
     }
 
+    private void PackOutcomes(long nowMs) => outcomes.Take((destination, envelope) => Send(destination, envelope, nowMs));
+
+    private void Send(TopicPartition destination, byte[] envelope, long nowMs) =>
+        Outbox.Add(new OutboxEntry(destination, Outbox.NextSequence(destination), null, envelope, [], nowMs));
+
     private List<T> Waiting<T>(SortedDictionary<TopicPartition, List<T>> waiting, string kind, string topic, int partition, int to)
+    {
+        var destination = DestinationOf(kind, topic, partition, to);
+        if (!waiting.TryGetValue(destination, out var queue)) waiting.Add(destination, queue = []);
+        return queue;
+    }
+
+    private TopicPartition DestinationOf(string kind, string topic, int partition, int to)
     {
         var source = new TopicPartition(topic, partition);
         if (!channelNames.TryGetValue((kind, source), out var channel)) channelNames.Add((kind, source), channel = MessageChannel.Of(kind, source));
-        if (!waiting.TryGetValue(new TopicPartition(channel, to), out var queue)) waiting.Add(new TopicPartition(channel, to), queue = []);
-        return queue;
+        return new TopicPartition(channel, to);
     }
 
     private Origin Add(string topic, string key, byte[] value, string batchId, long nowMs, TraceParents traces)

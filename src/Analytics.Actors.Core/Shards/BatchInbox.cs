@@ -31,7 +31,7 @@ internal sealed class BatchInbox(ShardSettings settings, ShardOutputs outputs, B
     {
         foreach (var manifest in envelope.Manifests) Apply(manifest, nowMs);
         if (envelope.Origin.Length > 0) ApplyOutcomes(envelope, record, nowMs);
-        else foreach (var outcome in envelope.Outcomes) batches.AddOutcome(outcome, false, nowMs);
+        else foreach (var outcome in envelope.Outcomes) Apply(outcome, nowMs);
     }
 
     public void Apply(Manifest manifest, long nowMs)
@@ -53,6 +53,16 @@ internal sealed class BatchInbox(ShardSettings settings, ShardOutputs outputs, B
     public static DeadLetter BadEnvelope(in LogRecord record, string detail, long nowMs) => DeadLetter.Of(
         new SourcePartition(record.Partition.Topic, 0, record.Partition.Partition), record.Offset, 0, "", new Rejection("bad-envelope", detail), record.Value,
         nowMs);
+
+    private void Apply(BatchOutcome outcome, long nowMs)
+    {
+        batches.AddOutcome(outcome, false, nowMs);
+        for (var index = 0; index < outcome.Others.Count; index++)
+        {
+            outcome.MoveTo(outcome.Others[index]);
+            batches.AddOutcome(outcome, false, nowMs);
+        }
+    }
 
     private void ApplyOutcomes(BatchEnvelope envelope, in LogRecord record, long nowMs)
     {

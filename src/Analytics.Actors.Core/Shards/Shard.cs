@@ -494,7 +494,7 @@ internal sealed class Shard
             DeadLettersExpired = expired,
             Release = release && MayRelease,
             Version = settings.ConfigurationVersion,
-            UsesCallRows = Calls.MayWriteRows,
+            UsesNewFormats = Outputs.UsesNewFormats,
         };
         committing = (checkpoint, Outputs.Outbox.TakeHeld(), nowMs);
         couldRelease.Taken = MayRelease;

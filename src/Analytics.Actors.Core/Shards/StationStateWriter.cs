@@ -62,7 +62,8 @@ internal static class StationStateWriter
     {
         var calls = station.Context.Calls;
         var isDue = trigger.Row > 0 ? !trigger.IsInputSaved
-            : calls.MayWriteRows && (trigger.IsInputSaved || calls.Modules.Delayed.Contains(trigger.Module)) && (position >= LongQueue || HoldsData(trigger));
+            : station.Context.Outputs.UsesNewFormats && (trigger.IsInputSaved || calls.Modules.Delayed.Contains(trigger.Module))
+                && (position >= LongQueue || HoldsData(trigger));
         trigger.IsInputSaved = true;
         if (!isDue) return;
         if (trigger.Row == 0) trigger.Row = trigger.Id;

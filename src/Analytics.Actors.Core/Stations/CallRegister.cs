@@ -44,9 +44,6 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
 
     public long NextTriggerId { get; set; } = 1;
 
-    /// <summary>True if all nodes can read <see cref="CallRows"/>.</summary>
-    public bool MayWriteRows { get; set; }
-
     /// <summary>The rows of ended calls, which the next checkpoint deletes.</summary>
     public List<EntityState> DeletedRows { get; } = [];
 

@@ -94,5 +94,5 @@ internal sealed class CommandChecker(Cluster cluster)
     // Outcomes wait for the checkpoint that sends them, so these were produced since the previous checkpoint.
     private IEnumerable<BatchOutcome> Outcomes(Committed committed) => committed.Checkpoint.OutboxAdded
         .Where(entry => entry.Destination.Topic.StartsWith(MessageChannel.Batches, StringComparison.Ordinal))
-        .SelectMany(entry => BatchEnvelope.Parser.ParseFrom(entry.Value).Outcomes);
+        .SelectMany(entry => BatchEnvelope.Parser.ParseFrom(entry.Value).SingleOutcomes());
 }

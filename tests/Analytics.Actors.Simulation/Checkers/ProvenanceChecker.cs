@@ -25,7 +25,7 @@ internal sealed class ProvenanceChecker(Cluster cluster)
             if (!cluster.Checkers.Versions.TryGetValue((committed.Shard, committed.Epoch), out var version)) continue;
             var forwarded = committed.Checkpoint.OutboxAdded
                 .Where(entry => entry.Destination.Topic.StartsWith(MessageChannel.Batches, StringComparison.Ordinal))
-                .SelectMany(entry => BatchEnvelope.Parser.ParseFrom(entry.Value).Outcomes);
+                .SelectMany(entry => BatchEnvelope.Parser.ParseFrom(entry.Value).SingleOutcomes());
             foreach (var outcome in committed.Events.OfType<LocalOutcomeReported>().Select(local => local.Message).Concat(forwarded))
                 ranIn[(outcome.Module, outcome.BatchId, outcome.Station)] = version;
             foreach (var entry in committed.Checkpoint.OutboxAdded.Where(sent => sent.Destination.Topic.StartsWith("MODULE-OUTPUT-", StringComparison.Ordinal)))

@@ -237,7 +237,7 @@ internal sealed partial class ShardModel(Cluster cluster, ShardId shard, int sha
 
             var envelope = BatchEnvelope.Parser.ParseFrom(entry.Value);
             foreach (var manifest in envelope.Manifests) Read(manifest, wrong);
-            foreach (var outcome in envelope.Outcomes) (outcome.HasWindowStartMs ? WindowOutcomes : Outcomes).Add(outcome);
+            foreach (var outcome in envelope.SingleOutcomes()) (outcome.HasWindowStartMs ? WindowOutcomes : Outcomes).Add(outcome);
         }
     }
 

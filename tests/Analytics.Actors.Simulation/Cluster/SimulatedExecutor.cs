@@ -38,7 +38,7 @@ internal sealed class SimulatedExecutor
             TurnCostMax = turns.CostMax,
         });
         // The other processes write the format of a rolling upgrade.
-        if ((World.Seed + process.Node) % 3 != 0) Core.Handle(new CallRowsAllowed(), process.ClockMs, []);
+        if ((World.Seed + process.Node) % 3 != 0) Core.Handle(new UpgradeCompleted(), process.ClockMs, []);
     }
 
     public int Index { get; }

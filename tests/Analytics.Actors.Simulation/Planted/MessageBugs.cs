@@ -3,6 +3,7 @@ using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Shards;
+using Google.Protobuf;
 
 namespace Analytics.Actors.Simulation;
 
@@ -14,6 +15,13 @@ internal static class MessageBugs
         () => InReceived("taken-behind-a-missing-one", "exactly-once-output: a shard accepts the messages of a channel in order",
             (_, entry) => entry.After = 0),
         TakenTwice,
+        () => InReceived("first-outcome-only", "one-outcome: a batch receives every outcome of a group", (_, entry) =>
+        {
+            if (!entry.Channel.StartsWith(MessageChannel.Batches, StringComparison.Ordinal) || entry.Value.IsEmpty) return;
+            var envelope = BatchEnvelope.Parser.ParseFrom(entry.Value);
+            foreach (var group in envelope.Outcomes) group.Others = ByteString.Empty;
+            entry.Value = envelope.ToByteString();
+        }),
         SentOnce,
         () => new("acknowledged-before-the-commit", "exactly-once-output: a message is acknowledged only after its effects have committed")
         {
@@ -49,7 +57,7 @@ internal static class MessageBugs
                             {
                                 StoreId = process.Settings.StoreId, From = checkpoint.Shard.Value, To = entry.Destination.Partition,
                                 Entries = { new MessageEntry { Channel = entry.Destination.Topic, Sequence = entry.Sequence,
-                                    Value = Google.Protobuf.ByteString.CopyFrom(entry.Value) } },
+                                    Value = ByteString.CopyFrom(entry.Value) } },
                             });
                         }
                     }

@@ -43,7 +43,7 @@ partial class MemoryCheckpointStore
         }
     }
 
-    public ValueTask<bool> AllowsCallRowsAsync(CancellationToken cancellation) => ValueTask.FromResult(true);
+    public ValueTask<bool> IsUpgradeCompleteAsync(CancellationToken cancellation) => ValueTask.FromResult(true);
 
     public ValueTask<IReadOnlyList<ShardOwnerRow>> ReadOwnersAsync(CancellationToken cancellation)
     {

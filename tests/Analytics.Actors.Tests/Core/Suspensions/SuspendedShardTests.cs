@@ -19,7 +19,7 @@ public class SuspendedShardTests
         var pipeline = OneModule("\"coalesce\": \"every\"", "\"window\": 50");
         var (held, live) = (new CoreNode(pipeline, new CoreNodeOptions { Shards = 2 }), new CoreNode(pipeline));
         foreach (var node in (CoreNode[])[held, live]) node.Module("m", _ => Result("{}"));
-        held.Send(new CallRowsAllowed());
+        held.Send(new UpgradeCompleted());
         held.Send(Suspend);
         foreach (var value in Enumerable.Range(1_000_000, 100))
             foreach (var node in (CoreNode[])[held, live]) node.Produce(Meters, Values(value, "S1", "S2", "S3"));
@@ -46,7 +46,7 @@ public class SuspendedShardTests
         var node = new CoreNode(OneModule("\"coalesce\": \"every\""));
         node.Send(Suspend);
         for (var value = 0; value < 10; value++) node.Produce(Meters, Values(value, "S1"));
-        node.Checkpoints.ShouldAllBe(checkpoint => !checkpoint.UsesCallRows && checkpoint.Entities.All(row => row.Kind != EntityKind.Call));
+        node.Checkpoints.ShouldAllBe(checkpoint => !checkpoint.UsesNewFormats && checkpoint.Entities.All(row => row.Kind != EntityKind.Call));
     }
 
     [Fact]

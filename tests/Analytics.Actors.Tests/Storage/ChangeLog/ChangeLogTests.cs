@@ -165,13 +165,13 @@ public sealed class ChangeLogTests(PostgreSqlServer server) : IClassFixture<Post
         var store = await OpenAsync();
         await store.RegisterAsync(Node("old"), default);
         await RunAsync("UPDATE cluster_node SET supported_schema = 14 RETURNING 1");
-        (await store.AllowsCallRowsAsync(default)).ShouldBeFalse();
+        (await store.IsUpgradeCompleteAsync(default)).ShouldBeFalse();
         await store.CommitAsync([Station((await store.TakeOverAsync(Zero, "new", default)).Epoch, 1)], default);
         await RunAsync(TakeoverOfSchema14);
 
         await store.RegisterAsync(Node("old") with { Session = "upgraded" }, default);
-        (await store.AllowsCallRowsAsync(default)).ShouldBeTrue();
-        await store.CommitAsync([Station((await store.TakeOverAsync(Zero, "new", default)).Epoch, 2) with { UsesCallRows = true }], default);
+        (await store.IsUpgradeCompleteAsync(default)).ShouldBeTrue();
+        await store.CommitAsync([Station((await store.TakeOverAsync(Zero, "new", default)).Epoch, 2) with { UsesNewFormats = true }], default);
         await store.TakeOverAsync(Zero, "other", default);
         (await Should.ThrowAsync<StoreUnavailableException>(() => RunAsync(TakeoverOfSchema14))).Message.ShouldContain("upgrade_this_node_to_read_call_rows");
     }
