@@ -81,6 +81,7 @@ internal static class Simulator
         DetailedEvents = true,
         EnvelopeBytesMax = scenario.EnvelopeBytesMax,
         CallsMax = scenario.CallsMax,
+        BusyCallsOf = _ => 1 + (scenario.Records % 4),
         CallBytesMax = 2 * scenario.OutboxBytesMax,
         WriteAheadCheckpoints = scenario.WriteAheadCheckpoints,
         OutboxBytesMax = scenario.OutboxBytesMax,

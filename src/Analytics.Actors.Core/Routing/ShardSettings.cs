@@ -61,6 +61,11 @@ internal sealed record ShardSettings
     /// <summary>The estimated size of the inputs of pending calls at which a shard applies backpressure.</summary>
     public long CallBytesMax { get; init; } = long.MaxValue;
 
+    /// <summary>
+    /// Returns the number of running calls with which one shard keeps a module busy. If null, a shard reads a backlog until it reaches its limits.
+    /// </summary>
+    public Func<ModuleConfiguration, int>? BusyCallsOf { get; init; }
+
     /// <summary>For this many checkpoints after a crash, each call attempt is persisted before it starts. At least 1.</summary>
     public int WriteAheadCheckpoints { get; init; } = 500;
 

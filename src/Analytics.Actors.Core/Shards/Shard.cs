@@ -76,7 +76,7 @@ internal sealed class Shard
         sweptMs = nowMs;
         Outputs = new ShardOutputs(Id, Epoch, settings);
         deduplicator = new Deduplicator(settings, Outputs, DedupOffsets);
-        Calls = new CallRegister(Outputs, recovered.ReleasedGracefully ? 0 : settings.WriteAheadCheckpoints);
+        Calls = new CallRegister(Outputs, recovered.ReleasedGracefully ? 0 : settings.WriteAheadCheckpoints, settings.BusyCallsOf);
         cursors = new PartitionCursors(settings, Outputs, recovered.MinVersion);
         Handlers = new BatchHandlers(settings, Outputs, Calls);
         holds = new DeadlineHolds(Id, settings.ShardCount);

@@ -2,6 +2,7 @@ using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Windows;
 
 namespace Analytics.Actors.Core.Stations;
 
@@ -15,10 +16,11 @@ namespace Analytics.Actors.Core.Stations;
 /// have committed. By then the shard has passed the crash point, or the next owner starts closer to it. For event-time windows it applies
 /// permanently, because each owner restarts their idle timeout. With 0, a call that had started counts as interrupted and not as an
 /// attempt, and only a call that has crashed before needs a write-ahead attempt.</param>
-internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoints = 0)
+/// <param name="busyCallsOf">See <see cref="Routing.ShardSettings.BusyCallsOf"/>.</param>
+internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoints = 0, Func<ModuleConfiguration, int>? busyCallsOf = null)
 {
     private readonly Dictionary<long, (ICallOwner Owner, Trigger Trigger)> pending = [];
-    private readonly HashSet<CallId> running = [];
+    private NamedItems<RunningCalls> running;
 
     // Calls whose code still runs after a timeout or cancellation, each with the queue that it blocks.
     private readonly Dictionary<CallId, (ICallOwner Owner, string Module)> stuck = [];
@@ -62,7 +64,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
     /// <summary>The earliest input capture time of any pending call, in ms; null if no pending call has its input yet.</summary>
     public long? OldestPendingMs => pending.Values.Min(call => call.Owner.InputMsOf(call.Trigger));
 
-    public int RunningCount => running.Count;
+    public int RunningCount { get; private set; }
 
     /// <summary>The pending calls of stations.</summary>
     public IEnumerable<(Station Station, Trigger Trigger)> OfStations =>
@@ -75,7 +77,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
     public bool HasUnsavedProgress { get; private set; }
 
     /// <summary>Calls that the host has received and that have not ended.</summary>
-    public int DispatchedCount => running.Count - outputs.Calls.Count - withheld.Count(call => running.Contains(call.Id));
+    public int DispatchedCount => RunningCount - outputs.Calls.Count - withheld.Count(call => FindRunning(call.Id) is not null);
 
     /// <summary>True if a call waits to run in isolation and calls are allowed to start.</summary>
     public bool HasSuspect
@@ -91,7 +93,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
     /// <summary>
     /// True until the isolated call has ended and its outcome is committed. Until then, a crash would count against that call.
     /// </summary>
-    public bool IsIsolating => isolated is not null && (running.Contains(IdOf(isolated)) || isolatedOutcome != IsolatedOutcome.None);
+    public bool IsIsolating => isolated is not null && (isolated.RunningIn is not null || isolatedOutcome != IsolatedOutcome.None);
 
     public IEnumerable<(string Station, string Module)> Stuck => stuck.Values.Select(blocked => (blocked.Owner.Id, blocked.Module));
 
@@ -113,6 +115,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
     public void Remove(Trigger trigger)
     {
         if (!pending.Remove(trigger.Id, out var call)) return;
+        Stop(trigger);
         Account(trigger, -1, -trigger.InputBytes);
         if (trigger.Row > 0) DeletedRows.Add(new EntityState(EntityKind.Call, CallRows.KeyOf(call.Owner.Id, trigger.Row), null));
     }
@@ -127,6 +130,12 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
         trigger.IsInputSaved = false;
     }
 
+    /// <summary>Counts a call whose input is complete towards the read-ahead of its cause.</summary>
+    public void Ready(ModuleConfiguration module) => Cause?.ReadAhead.Add(RunningOf(module));
+
+    /// <summary>Returns true if a backlog must wait for running calls. Calls that wait for a checkpoint keep no module busy.</summary>
+    public bool IsAheadOfModules(TopicLoad load) => withheld.Count == 0 && load.ReadAhead.IsFarEnough();
+
     public bool TryFind(long triggerId, out Trigger trigger)
     {
         var found = pending.TryGetValue(triggerId, out var pair);
@@ -134,7 +143,8 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
         return found;
     }
 
-    public (ICallOwner Owner, Trigger Trigger)? FindRunning(CallId call) => running.Contains(call) ? pending[call.Trigger] : null;
+    public (ICallOwner Owner, Trigger Trigger)? FindRunning(CallId call) =>
+        pending.TryGetValue(call.Trigger, out var found) && found.Trigger.RunningIn is not null && IdOf(found.Trigger) == call ? found : null;
 
     public bool MayRunIsolated(Trigger trigger) => trigger == isolated && isolatedOutcome == IsolatedOutcome.None;
 
@@ -161,14 +171,15 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
     /// <summary>Leaves the calls that the host has not received to the next owner.</summary>
     public void DropUndispatched()
     {
-        foreach (var call in outputs.Calls) running.Remove(call.Id);
+        foreach (var call in outputs.Calls) Stop(FindRunning(call.Id)?.Trigger);
         outputs.Calls.Clear();
     }
 
     public void Begin(ModuleConfiguration module, Trigger trigger, ModuleInput input, ICallOwner owner)
     {
         var call = CallOf(module, trigger, input, owner);
-        running.Add(call.Id);
+        (trigger.RunningIn = RunningOf(module)).Count++;
+        RunningCount++;
         HasUnsavedProgress = true;
         if (trigger.Id < firstTrusted || trigger.Crashes > 0 || (IsWriteAhead && trigger.Span is not null)) withheld.Add(call);
         else outputs.Calls.Add(call);
@@ -189,9 +200,8 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
     {
         if (call.Epoch != outputs.Epoch) return null;
         // The station was paused or forgotten during the call. The outcome is discarded, but the queue can be unblocked.
-        if (!running.Remove(call)) return releases ? Released(call, nowMs) : null;
-        if (!pending.TryGetValue(call.Trigger, out var found)) return null;
-        var (owner, trigger) = found;
+        if (FindRunning(call) is not var (owner, trigger)) return releases ? Released(call, nowMs) : null;
+        Stop(trigger);
         HasUnsavedProgress = true;
         if (!releases) stuck[call] = (owner, trigger.Module);
         if (MayRunIsolated(trigger)) isolatedOutcome = IsolatedOutcome.Unsaved;
@@ -209,11 +219,10 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
         return blocked.Owner;
     }
 
-    /// <summary>Abandons a running call. If the call was dispatched, it blocks its queue until its code returns.</summary>
+    /// <summary>Abandons a running call that has been removed. If the call was dispatched, it blocks its queue until its code returns.</summary>
     public void GiveUp(Station station, Trigger trigger)
     {
         var call = IdOf(trigger);
-        running.Remove(call);
         if (withheld.Exists(waiting => waiting.Id == call) || outputs.Calls.RemoveAll(waiting => waiting.Id == call) > 0)
             station.Calls.Of(trigger.Module).IsStuck = false;
         else stuck[call] = (station, trigger.Module);
@@ -230,7 +239,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
     public void Close()
     {
         IsClosed = true;
-        foreach (var call in withheld) running.Remove(call.Id);
+        foreach (var call in withheld) Stop(FindRunning(call.Id)?.Trigger);
         withheld.Clear();
         committing = 0;
     }
@@ -238,7 +247,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
     /// <summary>Clears the running calls after their owners have requeued them.</summary>
     public void Interrupted()
     {
-        running.Clear();
+        foreach (var (_, trigger) in pending.Values) Stop(trigger);
         withheld.Clear();
     }
 
@@ -256,7 +265,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
         // Skip the calls of stations that were paused or forgotten during the commit.
         for (var index = 0; index < committing; index++)
         {
-            if (running.Contains(withheld[index].Id)) outputs.Calls.Add(withheld[index]);
+            if (FindRunning(withheld[index].Id) is not null) outputs.Calls.Add(withheld[index]);
         }
 
         withheld.RemoveRange(0, committing);
@@ -268,6 +277,23 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
         }
 
         if (isScanned && ++committed == writeAheadCheckpoints) firstTrusted = NextTriggerId;
+    }
+
+    private RunningCalls RunningOf(ModuleConfiguration module)
+    {
+        if (running.TryGetValue(module.Name, out var calls)) return calls;
+        // Reading ahead saves the calls of a module that coalesces them.
+        var busyCount = module.Coalesce == CoalescePolicy.Latest ? null : busyCallsOf?.Invoke(module);
+        running.Set(calls = new RunningCalls(module.Name, busyCount ?? int.MaxValue));
+        return calls;
+    }
+
+    private void Stop(Trigger? trigger)
+    {
+        if (trigger?.RunningIn is not { } calls) return;
+        calls.Count--;
+        RunningCount--;
+        trigger.RunningIn = null;
     }
 
     private CallId IdOf(Trigger trigger) => new(outputs.Shard, outputs.Epoch, trigger.Id, trigger.Attempts);

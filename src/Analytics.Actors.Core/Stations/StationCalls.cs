@@ -440,6 +440,7 @@ internal struct StationCalls
         trigger.IncompleteDueMs = null;
         station.CoreIsDirty = true;
         station.Context.Calls.Measure(trigger);
+        station.Context.Calls.Ready(module);
     }
 
     private static void CompleteWaiting(Station station, ModuleConfiguration module, ModuleQueue queue, long nowMs)

@@ -12,6 +12,8 @@ internal sealed class TopicLoad
     /// <summary>The number of station events in buffered records. Each of them is expected to cause a call.</summary>
     public long BufferedEvents { get; set; }
 
+    public ReadAhead ReadAhead { get; } = new();
+
     public void Add(int calls, long inputBytes)
     {
         Calls += calls;

@@ -55,6 +55,9 @@ internal sealed class Trigger(long id, string module)
     /// </summary>
     public long RecordMs { get; set; }
 
+    /// <summary>The counter that includes the current attempt, or null if no attempt is running.</summary>
+    public RunningCalls? RunningIn { get; set; }
+
     /// <summary>The number of attempts started.</summary>
     public int Attempts { get; set; }
 

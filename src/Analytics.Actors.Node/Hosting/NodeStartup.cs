@@ -179,6 +179,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         TransformMemory = TransformMemory.OfProcess,
         TimestampAheadMaxMs = (long)options.MaxTimestampAhead.TotalMilliseconds,
         CallsMax = options.Limits.CallsInFlight,
+        BusyCallsOf = options.BusyCallsOf,
         CallBytesMax = options.Limits.CallBytes,
         DeadLetterTtlMs = (long)options.DeadLetters.Kept.TotalMilliseconds,
         DeadLettersMax = options.DeadLetters.KeptPerShard,

@@ -1,0 +1,51 @@
+using Analytics.Actors.Core.Windows;
+
+namespace Analytics.Actors.Core.Stations;
+
+/// <summary>The number of running calls of one module in one shard. It includes the calls that are queued in the module's pool.</summary>
+/// <param name="busyCount">The number from which the calls of this shard alone keep the module busy.</param>
+internal sealed class RunningCalls(string module, int busyCount) : INamed
+{
+    public string Name => module;
+
+    public int Count { get; set; }
+
+    public int BusyCount => busyCount;
+}
+
+/// <summary>
+/// Lets a shard read a backlog only as far as keeps its modules busy. A record that stays in Kafka costs nothing, but a pending call survives garbage
+/// collections and is written by checkpoints.
+/// </summary>
+/// <remarks>
+/// Invariant: reading pauses only while every module that the latest records have called is busy. A suspended module has no running calls, and a call that
+/// waits for a topic or a retry does not run, so such calls accumulate up to the shard's limits.
+/// </remarks>
+internal sealed class ReadAhead
+{
+    // The modules are judged after a portion of calls, so that records which call different modules are judged together.
+    private const int PortionCallsMax = 32;
+
+    private readonly List<RunningCalls> modules = [];
+    private int calls, portionCalls = PortionCallsMax;
+
+    /// <summary>Counts a call that a record or a timer has made ready.</summary>
+    public void Add(RunningCalls module)
+    {
+        if (calls < PortionCallsMax) calls++;
+        foreach (var known in modules)
+            if (known == module) return;
+        modules.Add(module);
+        portionCalls = Math.Min(portionCalls, module.BusyCount);
+    }
+
+    /// <summary>Returns true if reading must pause. Otherwise it starts the next portion if the current one is complete.</summary>
+    public bool IsFarEnough()
+    {
+        if (calls < portionCalls) return false;
+        if (modules.TrueForAll(static module => module.Count >= module.BusyCount)) return true;
+        calls = 0;
+        modules.Clear();
+        return false;
+    }
+}
