@@ -7,7 +7,7 @@ namespace Analytics.Actors.Core.Nodes;
 /// <summary>
 /// Schedules a node's group commits. One commit is in progress at a time. An urgent shard starts a commit after a short pause, and any other
 /// change starts one after the checkpoint interval. While records keep arriving, a shard that <see cref="Shard.MayDefer"/> joins no commit
-/// until its deferral ends.
+/// until its deferral ends. While the executor only works off a backlog, the pause is long enough for commits to take a small share of its time.
 /// </summary>
 /// <param name="drawPauseMs">Returns the delay before a retry.</param>
 internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, ShardSlot> slots, Func<int> drawPauseMs)
@@ -23,6 +23,9 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
     // multiple.
     private const int PausePerLargeCommit = 8;
     private const long PauseMaxMs = 100;
+
+    // The pause in a backlog is this multiple of the last commit's duration, up to the checkpoint interval.
+    private const int PausePerBacklogCommit = 16;
 
     // Results accumulate for this multiple of the last commit's duration, plus 1 ms per this many output partitions. Each partition costs a
     // broker request.
@@ -51,6 +54,8 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
     // pause.
     private long largePauseEndMs = long.MinValue;
 
+    private long backlogPauseMs;
+
     // False after a commit that was expected to only drain results has turned out to be large.
     private bool mayDrain;
 
@@ -73,6 +78,7 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
             }
 
             long? urgentMs = !hasUrgent ? null : IsDraining() ? lastMs : Math.Max(lastMs + pauseMs, largePauseEndMs);
+            if (hasUrgent) urgentMs = Math.Max(urgentMs!.Value, BacklogPauseEndMs());
             return DueTimes.Earlier(urgentMs, otherMs is { } readyMs ? Math.Max(readyMs, lastMs + settings.CheckpointIntervalMs) : null);
         }
     }
@@ -146,6 +152,7 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
         if (loggedFailure is not null) effects.Add(new Warn("The store is accepting checkpoints again."));
         loggedFailure = null;
         var tookMs = nowMs - lastMs;
+        backlogPauseMs = Math.Min(PausePerBacklogCommit * tookMs, settings.CheckpointIntervalMs);
         var costMs = (PausePerCommit * tookMs) + (PartitionsOf(checkpoints) / PartitionsPerMs);
         pauseMs = Math.Min(settings.UrgentIntervalMs, Math.Max(settings.UrgentIntervalMinMs, costMs));
         if (Math.Min(PauseAfter(checkpoints, tookMs), settings.CheckpointIntervalMs) is > 0 and var largePauseMs)
@@ -181,6 +188,20 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
 
     private long DeferralEndMs(ShardSlot slot) =>
         Math.Min(slot.DeferredSinceMs + settings.DeferralMaxMs, recordsMs + (QuietIntervals * settings.CheckpointIntervalMs));
+
+    // The pause ends early if the backlog has ended or stands still, because it may be waiting for this commit.
+    private long BacklogPauseEndMs()
+    {
+        var workedMs = long.MinValue;
+        for (var index = 0; index < slots.Count; index++)
+        {
+            var slot = slots.GetValueAtIndex(index);
+            if (slot.NeedsPromptCommit || RecordAge.IsLive(slot.LiveMs, lastMs)) return long.MinValue;
+            workedMs = Math.Max(workedMs, slot.BacklogMs);
+        }
+
+        return Math.Min(lastMs + backlogPauseMs, workedMs + settings.UrgentIntervalMs);
+    }
 
     private IReadOnlyList<ShardCheckpoint> TakeInFlight()
     {

@@ -48,6 +48,13 @@ internal sealed class ShardSlot(ShardId id)
     public bool IsUrgent { get; private set; }
     public bool MayDefer { get; private set; }
 
+    /// <inheritdoc cref="Shard.NeedsPromptCommit"/>
+    public bool NeedsPromptCommit { get; private set; }
+
+    /// <summary>When the shard last worked on a backlog, and when it last worked on live data, in ms. 0 stands for never.</summary>
+    public long BacklogMs { get; private set; }
+    public long LiveMs { get; private set; }
+
     /// <summary>True if the shard's turn is over. The next turn is due immediately, but starts only with <see cref="TimePassed"/>.</summary>
     public bool AwaitsTurn => Phase == ShardPhase.Running && Shard!.IsTurnOver;
 
@@ -60,5 +67,12 @@ internal sealed class ShardSlot(ShardId id)
         if (Phase == ShardPhase.Running && Shard is { } running) WakeMs = DueTimes.Earlier(DueTimes.Earlier(WakeMs, running.NextDueMs), LoadRetryMs);
         (IsDirty, IsUrgent) = Shard is { } shard ? (shard.IsDirty || shard.HasAcknowledged, shard.IsUrgent) : (false, false);
         MayDefer = IsDirty && !IsUrgent && Shard is { HasAcknowledged: false, MayDefer: true };
+        NeedsPromptCommit = Phase == ShardPhase.Releasing || (IsUrgent && Shard!.NeedsPromptCommit);
+        BacklogMs = LiveMs = 0;
+        foreach (var clock in Shard?.Outputs.Clocks.All ?? [])
+        {
+            BacklogMs = Math.Max(BacklogMs, clock.BacklogMs);
+            if (!clock.IsLagging) LiveMs = Math.Max(LiveMs, clock.StoredMs);
+        }
     }
 }

@@ -267,8 +267,10 @@ internal sealed class Shard
     public bool HasUnsavedRecords => cursors.IsDirty;
 
     /// <summary>True if results, calls, another shard or an operator are waiting for the next checkpoint.</summary>
-    public bool IsUrgent =>
-        Outputs.IsWaiting || Outputs.Claim.IsUnsaved || Calls.IsWaiting || Handlers.IsUrgent || Commands.IsUnsaved || receiver.IsAwaited;
+    public bool IsUrgent => Outputs.IsWaiting || receiver.IsAwaited || NeedsPromptCommit;
+
+    /// <summary>True if calls, a producer or an operator cannot continue before the next checkpoint.</summary>
+    public bool NeedsPromptCommit => Outputs.Claim.IsUnsaved || Calls.IsWaiting || Handlers.IsUrgent || Commands.IsUnsaved;
 
     /// <summary>
     /// True if no call is running and no output for a topic is unsent, so the shard can be released. The next owner sends any remaining
