@@ -1,9 +1,9 @@
+using System.Runtime.InteropServices;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Windows;
-using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Batches;
 
@@ -33,7 +33,6 @@ internal sealed class Batch(PendingBatch opening, string module)
     /// <summary>How long late outcomes are collected into one revision, in ms.</summary>
     public const long RevisionGatherMs = 1_000;
 
-    private SmallList<BatchMember> expected;
     private BatchMembers members;
 
     // Trace contexts of the outcomes since the last upload. They are not persisted, because the outstanding outcomes carry them again.
@@ -45,9 +44,9 @@ internal sealed class Batch(PendingBatch opening, string module)
     // Expected stations with an outstanding outcome.
     private int waiting;
 
-    // The members that the next checkpoint writes as a delta. If members were removed, it rewrites the whole batch.
-    private HashSet<BatchMember>? changed;
-    private bool isReshaped;
+    // The members that the next checkpoint writes as a delta. If the batch is small or members were removed, it rewrites the whole batch.
+    private List<string>? changed;
+    private bool isReshaped = true;
 
     // Sizes of the base row and of the delta rows that follow it.
     private int headBytes, tailRows, tailBytes;
@@ -75,7 +74,7 @@ internal sealed class Batch(PendingBatch opening, string module)
     public bool IsFinished => EndedMs > 0;
 
     /// <summary>The stations that an upload may still report, in announcement order.</summary>
-    public IEnumerable<BatchMember> Expected => expected;
+    public IEnumerable<BatchMember> Expected => members.Expected;
     public int ExpectedCount { get; private set; }
 
     /// <summary>
@@ -138,16 +137,18 @@ internal sealed class Batch(PendingBatch opening, string module)
     internal int StationCount => members.Count;
 
     /// <summary>Opens the batch of a single record with the stations of its manifest.</summary>
-    public void Open(ReadOnlySpan<string> stations, BatchConfiguration configuration, long nowMs)
+    public void Open(IReadOnlyList<string> stations, BatchConfiguration configuration, long nowMs)
     {
         Begin(nowMs, nowMs + configuration.DeadlineMs);
-        foreach (var station in stations) Announce(station, 1);
+        isReshaped = true;
+        members.Reserve(stations.Count);
+        for (var index = 0; index < stations.Count; index++) Announce(stations[index], 1);
         DropUnannounced();
     }
 
     /// <summary>Opens the batch without a manifest. The stations that have reported are the only expected ones.</summary>
     public void OpenWithoutManifest(BatchConfiguration configuration, long nowMs) =>
-        Open([.. members.All.Select(member => member.Station)], configuration, nowMs);
+        Open([.. members.All.ToArray().Select(member => member.Station)], configuration, nowMs);
 
     /// <summary>Sets the time until which the batch waits, normally for its manifest.</summary>
     public void Hold(long untilMs) => DeadlineMs = untilMs;
@@ -174,20 +175,21 @@ internal sealed class Batch(PendingBatch opening, string module)
     }
 
     /// <summary>Accepts an outcome. Returns false if it is unexpected or a duplicate.</summary>
-    public bool Accept(BatchOutcome outcome, long nowMs)
+    public bool Accept(BatchOutcome outcome, in StationOutcome own, long nowMs)
     {
-        if (WindowStartMs is null && (members.Find(outcome.Station) is { } known ? known.Reported > 0 : HasManifest)) return false;
-        var member = members.Of(outcome.Station);
-        Count(member, 0, 1);
+        var index = members.IndexOf(own.Station);
+        if (WindowStartMs is null && (index >= 0 ? members.All[index].Reported > 0 : HasManifest)) return false;
+        if (index < 0) index = members.Include(own.Station);
+        ref var member = ref members.All[index];
+        Count(ref member, 0, 1);
         // A result replaces any earlier outcome, and only another result replaces a result.
         if (outcome.Outcome == Outcome.Result || BatchMember.Rank(outcome.Outcome) > BatchMember.Rank(member.Outcome))
         {
             member.Outcome = outcome.Outcome;
-            member.Result = outcome.Result;
-            member.Reason = outcome.Reason;
+            member.Result = outcome.Outcome == Outcome.Result ? own.Result : default;
+            member.Detail = outcome.Outcome == Outcome.Result ? outcome.Version : outcome.Reason;
             member.IsUploaded = false;
             member.IsKept = outcome.Kept;
-            member.Version = outcome.Version;
             member.ForecastStartMs = outcome.HasForecastStartMs ? outcome.ForecastStartMs : null;
             if (outcome.HasPipelineVersion) PipelineVersion = Math.Max(PipelineVersion ?? 0, outcome.PipelineVersion);
         }
@@ -226,12 +228,12 @@ internal sealed class Batch(PendingBatch opening, string module)
         SmallList<KeyValuePair<string, ReadOnlyMemory<byte>>> results = default;
         List<KeyValuePair<string, ReadOnlyMemory<byte>>>? returned = null;
         SmallList<string> failed = default, missing = default;
-        foreach (var member in expected)
+        foreach (ref readonly var member in members.Expected.AsSpan())
         {
             if (member.IsUploaded) continue;
             if (member is { Outcome: Outcome.Result, IsKept: false })
-                (returned ??= []).Add(KeyValuePair.Create(member.Station, member.Result.Memory));
-            if (member.Outcome == Outcome.Result) results.Add(KeyValuePair.Create(member.Station, member.Result.Memory));
+                (returned ??= []).Add(KeyValuePair.Create(member.Station, member.Result));
+            if (member.Outcome == Outcome.Result) results.Add(KeyValuePair.Create(member.Station, member.Result));
             else if (member.Outcome == Outcome.Error) failed.Add(member.Station);
             else missing.Add(member.Station);
         }
@@ -260,6 +262,7 @@ internal sealed class Batch(PendingBatch opening, string module)
     /// </summary>
     internal void Save(List<EntityState> rows, int wholeBytesMax, BatchStateWriter writer)
     {
+        var delta = TakeChanged();
         if (isReshaped || headBytes <= wholeBytesMax || tailBytes >= headBytes)
         {
             DeleteTail(rows);
@@ -267,30 +270,18 @@ internal sealed class Batch(PendingBatch opening, string module)
             rows.Add(new EntityState(EntityKind.Batch, Key.ToEntityKey(), state));
             headBytes = state.Length;
             tailBytes = 0;
-            isReshaped = false;
+            isReshaped = headBytes <= wholeBytesMax;
         }
         else
         {
-            if (changed is not null)
-                foreach (var member in changed) writer.Add(member);
-            var state = writer.Take(this);
+            var state = writer.Write(this, delta);
             rows.Add(new EntityState(EntityKind.Batch, BatchStateMessage.TailKey(Key, tailRows++), state));
             tailBytes += state.Length + TailRowBytes;
         }
-
-        changed?.Clear();
     }
 
     /// <summary>Returns the base row. It lists the expected members first, then those whose manifest has not arrived.</summary>
-    internal byte[] Save(BatchStateWriter? writer = null)
-    {
-        writer ??= new BatchStateWriter();
-        foreach (var member in expected) writer.Add(member);
-        if (members.Count == expected.Count) return writer.Take(this);
-        foreach (var member in members.All)
-            if (member.Announced == 0) writer.Add(member);
-        return writer.Take(this);
-    }
+    internal byte[] Save(BatchStateWriter? writer = null) => (writer ?? new BatchStateWriter()).Write(this, members.All);
 
     /// <summary>Adds the deletions of the batch's rows to a checkpoint.</summary>
     internal void Delete(List<EntityState> rows)
@@ -313,16 +304,17 @@ internal sealed class Batch(PendingBatch opening, string module)
             headBytes = bytes;
         }
 
+        isReshaped = true;
         foreach (var saved in state.Outcomes)
         {
-            var member = members.Of(saved.Station);
-            Count(member, 0, (saved.OutcomeCount == 0 ? 1 : saved.OutcomeCount) - member.Reported);
+            var index = members.Include(saved.Station);
+            ref var member = ref members.All[index];
+            Count(ref member, 0, (saved.OutcomeCount == 0 ? 1 : saved.OutcomeCount) - member.Reported);
             member.Outcome = (Outcome)saved.Outcome;
-            member.Result = saved.Result;
-            member.Reason = saved.Reason;
+            member.Result = saved.Result.Memory;
             member.IsUploaded = saved.Uploaded;
             member.IsKept = saved.Kept;
-            member.Version = saved.HasVersion ? saved.Version : state.Version;
+            member.Detail = member.Outcome != Outcome.Result ? saved.Reason : saved.HasVersion ? saved.Version : state.Version;
             member.ForecastStartMs = saved.HasForecastStartMs ? saved.ForecastStartMs : null;
         }
 
@@ -331,10 +323,10 @@ internal sealed class Batch(PendingBatch opening, string module)
         for (var index = 0; index < state.Expected.Count; index++)
         {
             var times = index < state.Announced.Count ? state.Announced[index] : 1;
-            Announce(state.Expected[index], times - (members.Find(state.Expected[index])?.Announced ?? 0));
+            Announce(state.Expected[index], times - (members.IndexOf(state.Expected[index]) is >= 0 and var known ? members.All[known].Announced : 0));
         }
 
-        changed?.Clear();
+        isReshaped = false;
         if (state.ExpectedCount > 0) ExpectedCount = state.ExpectedCount;
         EndedMs = state.EndedMs;
         RetainedUntilMs = state.RetainedUntilMs;
@@ -351,11 +343,11 @@ internal sealed class Batch(PendingBatch opening, string module)
         List<KeyValuePair<string, string>>? others = null;
         long? startMs = null;
         List<KeyValuePair<string, long?>>? otherStarts = null;
-        foreach (var member in expected)
+        foreach (ref readonly var member in members.Expected.AsSpan())
         {
             if (!member.HasResult) continue;
             if (version is null) startMs = member.ForecastStartMs;
-            if (member.Version != (version ??= member.Version)) (others ??= []).Add(KeyValuePair.Create(member.Station, member.Version));
+            if (member.Detail != (version ??= member.Detail)) (others ??= []).Add(KeyValuePair.Create(member.Station, member.Detail));
             if (member.ForecastStartMs != startMs) (otherStarts ??= []).Add(KeyValuePair.Create(member.Station, member.ForecastStartMs));
         }
 
@@ -376,42 +368,53 @@ internal sealed class Batch(PendingBatch opening, string module)
         DeadlineMs = deadlineMs;
     }
 
-    private BatchMember Announce(string station, int times)
+    private ref BatchMember Announce(string station, int times)
     {
-        var member = members.Of(station);
-        if (member.Announced == 0)
-        {
-            expected.Add(member);
-            ExpectedCount++;
-        }
-
-        Count(member, times, 0);
-        return member;
+        ref var member = ref members.Expect(station);
+        if (member.Announced == 0) ExpectedCount++;
+        Count(ref member, times, 0);
+        return ref member;
     }
 
-    private void Count(BatchMember member, int announced, int reported)
+    private void Count(ref BatchMember member, int announced, int reported)
     {
         var wasUnsettled = member.Announced != member.Reported;
         var wasWaiting = member.Announced > member.Reported;
-        if (headBytes > 0) (changed ??= []).Add(member);
+        if (!isReshaped && !member.IsChanged)
+        {
+            member.IsChanged = true;
+            (changed ??= []).Add(member.Station);
+        }
+
         member.Announced += announced;
         member.Reported += reported;
         unsettled += (member.Announced != member.Reported ? 1 : 0) - (wasUnsettled ? 1 : 0);
         waiting += (member.Announced > member.Reported ? 1 : 0) - (wasWaiting ? 1 : 0);
     }
 
-    private void DropUnannounced()
+    private ReadOnlySpan<BatchMember> TakeChanged()
     {
-        isReshaped = true;
-        if (members.Count == expected.Count) return;
-        foreach (var unannounced in members.All.Where(member => member.Announced == 0).ToList())
+        if (changed is null) return [];
+        List<BatchMember> taken = new(changed.Count);
+        foreach (var station in changed)
         {
-            members.Remove(unannounced);
-            unsettled--;
+            if (members.IndexOf(station) is not (>= 0 and var index)) continue;
+            members.All[index].IsChanged = false;
+            taken.Add(members.All[index]);
         }
+
+        changed = null;
+        return CollectionsMarshal.AsSpan(taken);
     }
 
-    private void PlanRevision(BatchMember member, long nowMs)
+    private void DropUnannounced()
+    {
+        if (members.Count == members.Expected.Count) return;
+        unsettled -= members.Count - members.Expected.Count;
+        members.Keep(static _ => true);
+    }
+
+    private void PlanRevision(in BatchMember member, long nowMs)
     {
         if (!IsFinished || RevisionDueMs > 0 || member.Announced == 0 || member.IsUploaded) return;
         if (member.Outcome == Outcome.Result || (member.Outcome == Outcome.Error && Revision > 0)) RevisionDueMs = nowMs + RevisionGatherMs;
@@ -422,62 +425,13 @@ internal sealed class Batch(PendingBatch opening, string module)
     private void DropUploaded()
     {
         isReshaped = true;
-        foreach (var member in expected)
+        if (WindowStartMs is null)
         {
-            if (member.Outcome is not (Outcome.Result or Outcome.Error)) continue;
-            member.IsUploaded = true;
-            member.Result = ByteString.Empty;
-            member.Reason = "";
-            if (WindowStartMs is null) members.Remove(member);
+            members.Keep(static member => member.Outcome is not (Outcome.Result or Outcome.Error));
+            return;
         }
 
-        if (WindowStartMs is not null) return;
-        SmallList<BatchMember> remaining = default;
-        foreach (var member in expected)
-            if (!member.IsUploaded) remaining.Add(member);
-        expected = remaining;
+        foreach (ref var member in members.Expected.AsSpan())
+            if (member.Outcome is Outcome.Result or Outcome.Error) (member.IsUploaded, member.Result, member.Detail) = (true, default, "");
     }
-}
-
-/// <summary>A station in a batch, and its outcome.</summary>
-internal sealed class BatchMember(string station)
-{
-    public string Station => station;
-
-    /// <summary>The number of records that announced the station. An event-time window may have several.</summary>
-    public int Announced { get; internal set; }
-
-    /// <summary>The number of outcomes received. Each announcement receives one.</summary>
-    public int Reported { get; internal set; }
-    public Outcome Outcome { get; internal set; }
-    public ByteString Result { get; internal set; } = ByteString.Empty;
-    public string Reason { get; internal set; } = "";
-
-    /// <summary>The version of the module that computed <see cref="Result"/>; empty if it is unknown.</summary>
-    public string Version { get; internal set; } = "";
-
-    /// <summary>
-    /// The start of the first period of the forecast in <see cref="Result"/>, in Unix milliseconds; null if there is none.
-    /// </summary>
-    public long? ForecastStartMs { get; internal set; }
-
-    /// <summary>True if the member holds a result that no upload has reported.</summary>
-    public bool HasResult => Outcome == Outcome.Result && !IsUploaded;
-
-    /// <summary>True if an upload has reported the outcome.</summary>
-    public bool IsUploaded { get; internal set; }
-
-    /// <summary>True if the station has stored the result in its own window of the output topic.</summary>
-    public bool IsKept { get; internal set; }
-
-    /// <summary>True if an announcement has no outcome yet.</summary>
-    public bool IsAwaited => Announced > Reported;
-
-    internal static int Rank(Outcome outcome) => outcome switch
-    {
-        Outcome.Result => 3,
-        Outcome.Error => 2,
-        Outcome.Nothing => 1,
-        _ => 0,
-    };
 }

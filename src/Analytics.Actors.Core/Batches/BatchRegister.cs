@@ -45,6 +45,7 @@ internal sealed class BatchRegister(
     private readonly SortedSet<(long EndedMs, BatchKey Key)> retained = new(BatchesByTime.Instance);
     private int retainedStations;
     private long backlogOutcomeMs;
+    private Batch? last;
     private readonly SortedDictionary<string, WindowClock> clocks = new(StringComparer.Ordinal);
     private readonly List<EntityState> deletedRows = [];
     private readonly HashSet<Batch> dirty = [];
@@ -120,7 +121,7 @@ internal sealed class BatchRegister(
             if (finished.ContainsKey(key)) continue;
             var batch = Find(key) ?? Add(new PendingBatch(manifest.BatchId, source, manifest.Offset), name);
             if (batch.IsOpen) continue;
-            batch.Open([.. manifest.Stations], BatchSettings(module, manifest.Topic), nowMs);
+            batch.Open(manifest.Stations, BatchSettings(module, manifest.Topic), nowMs);
             Opened(batch);
             if (batch.IsComplete(module.Batch)) End(batch, module, false, nowMs);
         }
@@ -141,12 +142,15 @@ internal sealed class BatchRegister(
     }
 
     /// <summary>Applies one station's outcome.</summary>
+    /// <param name="outcome">The common fields. Its own station, result and duration are ignored.</param>
     /// <param name="isHome">True if the station is in this shard and opened the batch itself.</param>
-    public void AddOutcome(BatchOutcome outcome, bool isHome, long nowMs)
+    public void AddOutcome(BatchOutcome outcome, in StationOutcome own, bool isHome, long nowMs)
     {
-        var key = new BatchKey(outcome.Module, outcome.BatchId);
+        // The outcomes of a batch arrive in groups.
+        var isRepeat = last is { IsRemoved: false } && last.Key.BatchId == outcome.BatchId && last.Key.Module == outcome.Module;
+        var key = isRepeat ? last!.Key : new BatchKey(outcome.Module, outcome.BatchId);
         var source = new SourcePartition(outcome.Topic, outcome.Incarnation, outcome.Partition);
-        var batch = Find(key);
+        var batch = last = isRepeat ? last : Find(key);
         if (batch is null)
         {
             // The module was removed, together with its pending batches.
@@ -155,7 +159,7 @@ internal sealed class BatchRegister(
             var isForgotten = outcome.HasWindowStartMs && outcome.WindowStartMs < ClockOf(outcome.Module, outcome.Topic, nowMs).ForgottenMs;
             if (isHome || isForgotten || (manifests is not null && manifests.Highest.Offset >= outcome.Offset))
             {
-                RejectLate(outcome, source, nowMs);
+                RejectLate(outcome, own, source, nowMs);
                 return;
             }
 
@@ -166,17 +170,17 @@ internal sealed class BatchRegister(
 
         settings.Pipeline.Modules.TryGetValue(key.Module, out var module);
         // Only the module's own run time can make an outcome too late. Time spent in a queue does not count.
-        var isLate = batch.IsFinished && batch.RetainedUntilMs <= nowMs && outcome.TookMs > module?.Batch.RetentionMs;
-        if (!batch.Accept(isLate ? new BatchOutcome { Station = outcome.Station, Outcome = Outcome.Nothing } : outcome, nowMs)) return;
+        var isLate = batch.IsFinished && batch.RetainedUntilMs <= nowMs && own.TookMs > module?.Batch.RetentionMs;
+        if (!batch.Accept(isLate ? new BatchOutcome { Outcome = Outcome.Nothing } : outcome, own, nowMs)) return;
         Changed(batch);
-        outputs.Raise(new OutcomeAccepted(outputs.Shard, key.Module, key.BatchId, outcome.Station));
-        if (isLate) RejectLate(outcome, source, nowMs);
+        outputs.Raise(new OutcomeAccepted(outputs.Shard, key.Module, key.BatchId, own.Station));
+        if (isLate) RejectLate(outcome, own, source, nowMs);
         if (module is null)
         {
             // No revision is uploaded for a removed module.
             if (!batch.IsFinished) return;
             Remove(batch);
-            RejectLate(outcome, source, nowMs);
+            RejectLate(outcome, own, source, nowMs);
             return;
         }
 
@@ -510,13 +514,13 @@ internal sealed class BatchRegister(
         }
     }
 
-    private void RejectLate(BatchOutcome outcome, SourcePartition source, long nowMs)
+    private void RejectLate(BatchOutcome outcome, in StationOutcome own, SourcePartition source, long nowMs)
     {
         LateOutcomes++;
-        outputs.Raise(new OutcomeLate(outputs.Shard, outcome.Module, outcome.BatchId, outcome.Station));
+        outputs.Raise(new OutcomeLate(outputs.Shard, outcome.Module, outcome.BatchId, own.Station));
         if (outcome.Outcome != Outcome.Result) return;
         var reason = new Rejection("late-answer", $"The result of module {outcome.Module} arrived too late. Batch {outcome.BatchId} had already closed.");
-        outputs.Reject(DeadLetter.Of(source, outcome.Offset, 0, outcome.Station, reason, outcome.Result.Memory, nowMs));
+        outputs.Reject(DeadLetter.Of(source, outcome.Offset, 0, own.Station, reason, own.Result, nowMs));
     }
 
     private WindowClock ClockOf(Batch batch) => ClockOf(batch.Key.Module, batch.Opening.Source.Topic);

@@ -11,8 +11,7 @@ namespace Analytics.Actors.Core.Batches;
 /// </summary>
 internal sealed class OutcomeRouter(ShardSettings settings, ShardOutputs outputs, BatchRegister batches)
 {
-    // Every outcome overwrites all fields of this message. A local batch copies the fields, and any receiver that keeps the message gets a
-    // clone.
+    // The common fields of an outcome for a local batch. Every outcome overwrites them.
     private readonly BatchOutcome message = new() { Kept = true };
 
     /// <summary>The version of the pipeline in which this shard's calls run. A shard is taken over again for each new version.</summary>
@@ -44,25 +43,23 @@ internal sealed class OutcomeRouter(ShardSettings settings, ShardOutputs outputs
         var common = new CommonOutcome(module, pending, outcome, reason, attempt, isResult ? version ?? "" : "", isResult ? forecastStartMs : null);
         outputs.Recent.Add(new RecentOutcome(nowMs, station, module, pending.BatchId, outcome, reason, attempt, call));
         var to = pending.ShardOf(module, settings.ShardCount) ?? outputs.Shard.Value;
-        if (to == outputs.Shard.Value) Deliver(common, station, result, call?.TookMs ?? 0, nowMs);
-        else outputs.Forward(to, common, station, result.Span, call?.TookMs ?? 0);
+        var own = new StationOutcome(station, result, call?.TookMs ?? 0);
+        if (to == outputs.Shard.Value) Deliver(common, own, nowMs);
+        else outputs.Forward(to, common, own);
     }
 
-    private void Deliver(in CommonOutcome common, string station, ReadOnlyMemory<byte> result, long tookMs, long nowMs)
+    private void Deliver(in CommonOutcome common, in StationOutcome own, long nowMs)
     {
         var pending = common.Batch;
         message.Module = common.Module;
         message.BatchId = pending.BatchId;
-        message.Station = station;
         message.Outcome = common.Outcome;
         message.Reason = common.Reason;
         message.Topic = pending.Source.Topic;
         message.Incarnation = pending.Source.Incarnation;
         message.Partition = pending.Source.Partition;
         message.Offset = pending.Offset;
-        message.Result = result.IsEmpty ? ByteString.Empty : UnsafeByteOperations.UnsafeWrap(result);
         message.Attempt = common.Attempt;
-        message.TookMs = tookMs;
         message.TraceParent = pending.TraceParent ?? "";
         message.Reprocessed = pending.IsReprocessed;
         message.RecordMs = Math.Max(0, pending.RecordMs);
@@ -73,7 +70,10 @@ internal sealed class OutcomeRouter(ShardSettings settings, ShardOutputs outputs
         else message.ClearForecastStartMs();
         if (pending.WindowStartMs is { } start) message.WindowStartMs = start;
         else message.ClearWindowStartMs();
-        if (settings.DetailedEvents) outputs.Raise(new LocalOutcomeReported(outputs.Shard, message.Clone()));
-        batches.AddOutcome(message, pending.IsHome, nowMs);
+        if (settings.DetailedEvents) outputs.Raise(new LocalOutcomeReported(outputs.Shard, Whole(own)));
+        batches.AddOutcome(message, own, pending.IsHome, nowMs);
     }
+
+    private BatchOutcome Whole(in StationOutcome own) =>
+        new(message) { Station = own.Station, Result = UnsafeByteOperations.UnsafeWrap(own.Result), TookMs = own.TookMs };
 }

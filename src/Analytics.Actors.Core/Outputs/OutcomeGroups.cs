@@ -36,7 +36,7 @@ internal sealed class OutcomeGroups(long pipelineVersion, int envelopeBytesMax)
     public bool IsEmpty => groups.Count == 0;
 
     /// <summary>Appends an outcome to the newest group of its batch. Returns false if that group does not fit.</summary>
-    public bool TryJoin(in CommonOutcome common, string station, ReadOnlySpan<byte> result, long tookMs)
+    public bool TryJoin(in CommonOutcome common, in StationOutcome own)
     {
         if (IsEmpty) return false;
         var all = CollectionsMarshal.AsSpan(groups);
@@ -46,20 +46,20 @@ internal sealed class OutcomeGroups(long pipelineVersion, int envelopeBytesMax)
             lastUsed = newest;
         }
 
-        if (all[lastUsed].Bytes + SizeOf(station, result) > envelopeBytesMax) return false;
-        Append(ref all[lastUsed], station, result, tookMs);
+        if (all[lastUsed].Bytes + SizeOf(own) > envelopeBytesMax) return false;
+        Append(ref all[lastUsed], own);
         return true;
     }
 
     /// <summary>Starts a group with its first outcome.</summary>
     /// <param name="destination">The channel and the shard of the batch.</param>
-    public void Begin(TopicPartition destination, in CommonOutcome common, string station, ReadOnlySpan<byte> result, long tookMs)
+    public void Begin(TopicPartition destination, in CommonOutcome common, in StationOutcome own)
     {
         var batch = common.Batch;
         var texts = common.Module.Length + common.Reason.Length + common.Version.Length + batch.BatchId.Length + batch.Source.Topic.Length;
         newestOfBatch[(common.Module, batch.BatchId)] = lastUsed = groups.Count;
         groups.Add(new Group(destination, common) { Last = -1, Bytes = GroupOverhead + texts + (batch.TraceParent?.Length ?? 0) });
-        Append(ref CollectionsMarshal.AsSpan(groups)[^1], station, result, tookMs);
+        Append(ref CollectionsMarshal.AsSpan(groups)[^1], own);
     }
 
     /// <summary>Removes all groups, and passes them on as serialized <see cref="BatchEnvelope"/>s.</summary>
@@ -89,7 +89,7 @@ internal sealed class OutcomeGroups(long pipelineVersion, int envelopeBytesMax)
         newestOfBatch.TrimExcess();
     }
 
-    private static int SizeOf(string station, ReadOnlySpan<byte> result) => OutcomeOverhead + station.Length + result.Length;
+    private static int SizeOf(in StationOutcome own) => OutcomeOverhead + own.Station.Length + own.Result.Length;
 
     private int Compare(int left, int right)
     {
@@ -97,12 +97,12 @@ internal sealed class OutcomeGroups(long pipelineVersion, int envelopeBytesMax)
         return all[left].Destination.CompareTo(all[right].Destination) is not 0 and var order ? order : all[left].Last - all[right].Last;
     }
 
-    private void Append(ref Group group, string station, ReadOnlySpan<byte> result, long tookMs)
+    private void Append(ref Group group, in StationOutcome own)
     {
-        members.Add(new Member(station, results.WrittenCount, result.Length, tookMs, group.Last));
-        results.Write(result);
+        members.Add(new Member(own.Station, results.WrittenCount, own.Result.Length, own.TookMs, group.Last));
+        results.Write(own.Result.Span);
         group.Last = members.Count - 1;
-        group.Bytes += SizeOf(station, result);
+        group.Bytes += SizeOf(own);
     }
 
     // Writes back to front: see StateWriter.
@@ -112,12 +112,13 @@ internal sealed class OutcomeGroups(long pipelineVersion, int envelopeBytesMax)
         var member = members[group.Last];
         for (; member.Previous >= 0; member = members[member.Previous])
         {
-            var otherStart = writer.Length;
-            Write(member);
-            writer.Close(BatchOutcome.OthersFieldNumber, otherStart);
+            writer.Raw(ResultOf(member));
+            writer.Varint((uint)member.ResultLength);
+            writer.Varint((uint)writer.Raw(member.Station));
+            writer.Varint((ulong)member.TookMs);
         }
 
-        Write(member);
+        if (writer.Length > start) writer.Close(BatchOutcome.OthersFieldNumber, start);
         var (module, batch, outcome, reason, attempt, version, forecastStartMs) = group.Common;
         if (forecastStartMs is { } firstPeriodMs) writer.OptionalNumber(BatchOutcome.ForecastStartMsFieldNumber, firstPeriodMs);
         writer.Text(BatchOutcome.VersionFieldNumber, version);
@@ -126,6 +127,7 @@ internal sealed class OutcomeGroups(long pipelineVersion, int envelopeBytesMax)
         writer.Flag(BatchOutcome.ReprocessedFieldNumber, batch.IsReprocessed);
         writer.Text(BatchOutcome.TraceParentFieldNumber, batch.TraceParent ?? "");
         writer.Flag(BatchOutcome.KeptFieldNumber, true);
+        writer.Number(BatchOutcome.TookMsFieldNumber, member.TookMs);
         if (batch.WindowStartMs is { } windowStartMs) writer.OptionalNumber(BatchOutcome.WindowStartMsFieldNumber, windowStartMs);
         writer.Number(BatchOutcome.AttemptFieldNumber, attempt);
         writer.Number(BatchOutcome.OffsetFieldNumber, batch.Offset);
@@ -133,18 +135,15 @@ internal sealed class OutcomeGroups(long pipelineVersion, int envelopeBytesMax)
         writer.Number(BatchOutcome.IncarnationFieldNumber, batch.Source.Incarnation);
         writer.Text(BatchOutcome.TopicFieldNumber, batch.Source.Topic);
         writer.Text(BatchOutcome.ReasonFieldNumber, reason);
+        writer.Bytes(BatchOutcome.ResultFieldNumber, ResultOf(member));
         writer.Number(BatchOutcome.OutcomeFieldNumber, (int)outcome);
+        writer.Text(BatchOutcome.StationFieldNumber, member.Station);
         writer.Text(BatchOutcome.BatchIdFieldNumber, batch.BatchId);
         writer.Text(BatchOutcome.ModuleFieldNumber, module);
         writer.Close(BatchEnvelope.OutcomesFieldNumber, start);
     }
 
-    private void Write(in Member member)
-    {
-        writer.Number(OtherOutcome.TookMsFieldNumber, member.TookMs);
-        writer.Bytes(OtherOutcome.ResultFieldNumber, results.WrittenSpan.Slice(member.ResultStart, member.ResultLength));
-        writer.Text(OtherOutcome.StationFieldNumber, member.Station);
-    }
+    private ReadOnlySpan<byte> ResultOf(in Member member) => results.WrittenSpan.Slice(member.ResultStart, member.ResultLength);
 
     /// <param name="Previous">The index of the group's previous outcome, or -1.</param>
     private readonly record struct Member(string Station, int ResultStart, int ResultLength, long TookMs, int Previous);

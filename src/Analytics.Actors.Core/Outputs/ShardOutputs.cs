@@ -63,12 +63,12 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     }
 
     /// <summary>Queues an outcome for the shard that owns its batch. The next checkpoint puts the outcome into the outbox.</summary>
-    public void Forward(int to, in CommonOutcome common, string station, ReadOnlySpan<byte> result, long tookMs)
+    public void Forward(int to, in CommonOutcome common, in StationOutcome own)
     {
-        ForwardedBytes += result.Length + PieceOverhead;
-        if (UsesNewFormats && outcomes.TryJoin(common, station, result, tookMs)) return;
+        ForwardedBytes += own.Result.Length + PieceOverhead;
+        if (UsesNewFormats && outcomes.TryJoin(common, own)) return;
         var source = common.Batch.Source;
-        outcomes.Begin(DestinationOf(MessageChannel.Batches, source.Topic, source.Partition, to), common, station, result, tookMs);
+        outcomes.Begin(DestinationOf(MessageChannel.Batches, source.Topic, source.Partition, to), common, own);
     }
 
     /// <summary>Queues a record's manifest for the shard that owns its batches. The next checkpoint puts the manifest into the outbox.</summary>

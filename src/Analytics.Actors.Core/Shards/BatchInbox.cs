@@ -31,7 +31,7 @@ internal sealed class BatchInbox(ShardSettings settings, ShardOutputs outputs, B
     {
         foreach (var manifest in envelope.Manifests) Apply(manifest, nowMs);
         if (envelope.Origin.Length > 0) ApplyOutcomes(envelope, record, nowMs);
-        else foreach (var outcome in envelope.Outcomes) Apply(outcome, nowMs);
+        else foreach (var outcome in envelope.Outcomes) Apply(outcome, record, nowMs);
     }
 
     public void Apply(Manifest manifest, long nowMs)
@@ -54,14 +54,12 @@ internal sealed class BatchInbox(ShardSettings settings, ShardOutputs outputs, B
         new SourcePartition(record.Partition.Topic, 0, record.Partition.Partition), record.Offset, 0, "", new Rejection("bad-envelope", detail), record.Value,
         nowMs);
 
-    private void Apply(BatchOutcome outcome, long nowMs)
+    private void Apply(BatchOutcome message, in LogRecord record, long nowMs)
     {
-        batches.AddOutcome(outcome, false, nowMs);
-        for (var index = 0; index < outcome.Others.Count; index++)
-        {
-            outcome.MoveTo(outcome.Others[index]);
-            batches.AddOutcome(outcome, false, nowMs);
-        }
+        batches.AddOutcome(message, StationOutcome.FirstOf(message), false, nowMs);
+        var others = message.Others.Memory;
+        while (StationOutcome.TryTake(ref others, out var other)) batches.AddOutcome(message, other, false, nowMs);
+        if (!others.IsEmpty) outputs.Reject(BadEnvelope(record, $"The last {others.Length} bytes of the outcomes for {message.BatchId} are malformed.", nowMs));
     }
 
     private void ApplyOutcomes(BatchEnvelope envelope, in LogRecord record, long nowMs)
@@ -78,7 +76,7 @@ internal sealed class BatchInbox(ShardSettings settings, ShardOutputs outputs, B
         var dedup = deduplicator.OffsetOf(deduplicator.BatchLog, origin, settings.BatchTopic);
         for (var index = 0; index < envelope.Outcomes.Count; index++)
         {
-            if (dedup.Advance(new EventOffset(origin.Sequence, index, 0))) batches.AddOutcome(envelope.Outcomes[index], false, nowMs);
+            if (dedup.Advance(new EventOffset(origin.Sequence, index, 0))) Apply(envelope.Outcomes[index], record, nowMs);
         }
     }
 }

@@ -32,8 +32,26 @@ internal sealed class StateWriter
     /// <summary>Writes bytes unchanged, such as fields that are already encoded.</summary>
     public void Raw(ReadOnlySpan<byte> bytes) => bytes.CopyTo(Reserve(bytes.Length));
 
+    /// <summary>Writes a string as UTF-8, and returns the number of bytes.</summary>
+    public int Raw(string text)
+    {
+        // Most strings are short ids, for which the general encoder costs several times as much.
+        var ascii = Reserve(text.Length);
+        var at = 0;
+        for (; at < text.Length && char.IsAscii(text[at]); at++) ascii[at] = (byte)text[at];
+        if (at == text.Length) return at;
+        start += text.Length;
+        return Encoding.UTF8.GetBytes(text, Reserve(Encoding.UTF8.GetByteCount(text)));
+    }
+
     public void Varint(ulong value)
     {
+        if (value < 0x80 && start > 0)
+        {
+            buffer[--start] = (byte)value;
+            return;
+        }
+
         var digits = Reserve((BitOperations.Log2(value) / 7) + 1);
         for (var index = 0; index < digits.Length - 1; index++, value >>= 7) digits[index] = (byte)(value | 0x80);
         digits[^1] = (byte)value;
@@ -97,7 +115,7 @@ internal sealed class StateWriter
     public void OptionalText(int field, string text)
     {
         var mark = Length;
-        Encoding.UTF8.GetBytes(text, Reserve(Encoding.UTF8.GetByteCount(text)));
+        Raw(text);
         Close(field, mark);
     }
 

@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Protocol;
+using Google.Protobuf;
 
 namespace Analytics.Actors.Simulation;
 
@@ -10,14 +11,10 @@ internal static class Envelopes
         foreach (var group in envelope.Outcomes)
         {
             var first = group.Clone();
-            first.Others.Clear();
+            first.Others = ByteString.Empty;
             yield return first;
-            foreach (var other in group.Others)
-            {
-                var single = first.Clone();
-                (single.Station, single.Result, single.TookMs) = (other.Station, other.Result, other.TookMs);
-                yield return single;
-            }
+            for (var others = group.Others.Memory; StationOutcome.TryTake(ref others, out var other);)
+                yield return new BatchOutcome(first) { Station = other.Station, Result = ByteString.CopyFrom(other.Result.Span), TookMs = other.TookMs };
         }
     }
 }

@@ -157,7 +157,7 @@ public class Version02Tests
         var batch = BatchStateMessage.Load([tail, head]).ShouldHaveSingleItem();
         batch.ReportedCount.ShouldBe(2);
         batch.DueMs.ShouldBe(WindowMs + 6_000);
-        batch.Expected.Select(member => $"{member.Station} {member.Outcome} {member.Result.ToStringUtf8()}").ShouldBe(["S1 Result {\"x\":2}", "S2 Error "]);
+        batch.Expected.Select(member => $"{member.Station} {member.Outcome} {System.Text.Encoding.UTF8.GetString(member.Result.Span)}").ShouldBe(["S1 Result {\"x\":2}", "S2 Error "]);
     }
 
     [Theory]
