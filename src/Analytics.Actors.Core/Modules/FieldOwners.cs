@@ -92,8 +92,6 @@ internal sealed class FieldOwnersCache
     // Most recently used first.
     private readonly List<FieldOwners> known = [];
 
-    public TopicLists TopicLists { get; } = new();
-
     public FieldOwners Of(IReadOnlyList<TopicFragment> fragments)
     {
         var index = 0;

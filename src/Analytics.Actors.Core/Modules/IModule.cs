@@ -151,16 +151,5 @@ public readonly struct ModuleResult
     /// Creates a result with a JSON writer, for example <c>ModuleResult.Write(json =&gt; json.WriteNumber("power", 7.5))</c>.
     /// </summary>
     /// <param name="write">Writes the properties of the result. This method writes the enclosing braces.</param>
-    public static ModuleResult Write(Action<System.Text.Json.Utf8JsonWriter> write)
-    {
-        using var buffer = new Records.Binary.PooledBuffer();
-        using (var writer = new System.Text.Json.Utf8JsonWriter(buffer))
-        {
-            writer.WriteStartObject();
-            write(writer);
-            writer.WriteEndObject();
-        }
-
-        return new ModuleResult(buffer.ToArray());
-    }
+    public static ModuleResult Write(Action<System.Text.Json.Utf8JsonWriter> write) => new(ResultWriter.Write(write));
 }

@@ -40,8 +40,8 @@ internal readonly record struct CapturedTopic(
 /// </summary>
 internal sealed record CapturedInput(long TimeMs, CapturedTopic[] Topics)
 {
-    /// <summary>The values that the inputs of the module share; null for an input that was loaded from the store.</summary>
-    internal FieldOwnersCache? Owners { get; init; }
+    /// <summary>Null for an input that was loaded from the store.</summary>
+    internal InputCache? Cache { get; init; }
 
     /// <summary>The node's time at the capture, which measures how long the call waits. In a backlog, it is later than <see cref="TimeMs"/>.</summary>
     public long NodeTimeMs { get; init; } = TimeMs;
@@ -53,54 +53,68 @@ internal sealed record CapturedInput(long TimeMs, CapturedTopic[] Topics)
     /// <exception cref="ShapeException">A topic is <see cref="TopicStatus.Faulted"/>.</exception>
     public ModuleInput ToModuleInput(string station, EventSpan? span, ReadOnlyMemory<byte> state)
     {
-        var availableCount = 0;
-        var fragmentCount = 0;
-        var filledCount = 0;
+        var count = 0;
         foreach (ref readonly var topic in Topics.AsSpan())
         {
             if (topic.Status == TopicStatus.Faulted) throw new ShapeException(topic.Reason);
+            if (topic is { Status: TopicStatus.Available, Fragment: not null }) count++;
+        }
+
+        var fragments = new TopicFragment[count];
+        count = 0;
+        foreach (ref readonly var topic in Topics.AsSpan())
+            if (topic is { Status: TopicStatus.Available, Fragment: not null }) fragments[count++] = new TopicFragment(topic.Topic, topic.Fragment);
+        var owners = Cache?.Owners.Of(fragments) ?? new FieldOwners(fragments);
+        var overwritten = owners.FindOverwritten(fragments);
+        var quality = overwritten.Count == 0 ? Cache?.FindQuality(Topics) : null;
+        if (quality is null)
+        {
+            quality = QualityOf(overwritten);
+            Cache?.Remember(Topics, quality);
+        }
+
+        return new ModuleInput(station, TimeMs, fragments, quality, owners) { Span = span, State = state };
+    }
+
+    private DataQuality QualityOf(IReadOnlyList<string> overwritten)
+    {
+        var (availableCount, filledCount) = (0, 0);
+        foreach (ref readonly var topic in Topics.AsSpan())
+        {
             if (topic.Status != TopicStatus.Available) continue;
             availableCount++;
-            if (topic.Fragment is not null) fragmentCount++;
             if (topic.Fragment?.FilledPeriods is not null) filledCount++;
         }
 
-        var fragments = new TopicFragment[fragmentCount];
         var ages = new KeyValuePair<string, double>[availableCount];
         var filled = filledCount == 0 ? [] : new KeyValuePair<string, int>[filledCount];
-        availableCount = 0;
-        fragmentCount = 0;
-        filledCount = 0;
+        (availableCount, filledCount) = (0, 0);
         List<KeyValuePair<string, string>>? failed = null;
         foreach (ref readonly var topic in Topics.AsSpan())
         {
             if (topic.Status == TopicStatus.Failed) (failed ??= []).Add(KeyValuePair.Create(topic.Topic, topic.Reason));
             if (topic.Status != TopicStatus.Available) continue;
             ages[availableCount++] = KeyValuePair.Create(topic.Topic, topic.AgeSeconds);
-            if (topic.Fragment is not null) fragments[fragmentCount++] = new TopicFragment(topic.Topic, topic.Fragment);
             if (topic.Fragment?.FilledPeriods is { } periods) filled[filledCount++] = KeyValuePair.Create(topic.Topic, periods);
         }
 
-        var owners = Owners?.Of(fragments) ?? new FieldOwners(fragments);
-        return new ModuleInput(
-            station, TimeMs, fragments,
-            new DataQuality
-            {
-                AvailableTopics = NamesOf(static topic => topic.Status == TopicStatus.Available),
-                MissingTopics = NamesOf(static topic => topic.Status is not (TopicStatus.Available or TopicStatus.Failed)),
-                StaleTopics = NamesOf(static topic => topic is { Status: TopicStatus.Available, IsStale: true }),
-                FailedTopics = failed ?? (IReadOnlyList<KeyValuePair<string, string>>)[],
-                TotalTopics = Topics.Length,
-                AgeSeconds = ages,
-                FilledPeriods = filled,
-                Overwritten = owners.FindOverwritten(fragments),
-            },
-            owners) { Span = span, State = state };
+        return new DataQuality
+        {
+            AvailableTopics = NamesOf(static topic => topic.Status == TopicStatus.Available),
+            MissingTopics = NamesOf(static topic => topic.Status is not (TopicStatus.Available or TopicStatus.Failed)),
+            StaleTopics = NamesOf(static topic => topic is { Status: TopicStatus.Available, IsStale: true }),
+            FailedTopics = failed ?? (IReadOnlyList<KeyValuePair<string, string>>)[],
+            TotalTopics = Topics.Length,
+            // Several inputs share these lists.
+            AgeSeconds = Array.AsReadOnly(ages),
+            FilledPeriods = Array.AsReadOnly(filled),
+            Overwritten = overwritten,
+        };
     }
 
     private IReadOnlyList<string> NamesOf(Func<CapturedTopic, bool> isListed)
     {
-        if (Owners?.TopicLists is not { } lists) return [.. Topics.Where(isListed).Select(topic => topic.Topic)];
+        var lists = Cache?.TopicLists ?? new TopicLists();
         foreach (ref readonly var topic in Topics.AsSpan())
             if (isListed(topic)) lists.Add(topic.Topic);
         return lists.Take();

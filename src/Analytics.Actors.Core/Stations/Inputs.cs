@@ -51,7 +51,7 @@ internal static class Inputs
 
         return new CapturedInput(station.Context.ClockOf(module).At(nowMs), topics)
         {
-            Owners = station.Context.OwnersOf(module), NodeTimeMs = nowMs,
+            Cache = station.Context.InputCacheOf(module), NodeTimeMs = nowMs,
         };
     }
 

@@ -1,6 +1,5 @@
 using Analytics.Actors.Core.Batches;
 using Analytics.Actors.Core.Forecasts;
-using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Json;
@@ -19,7 +18,7 @@ internal sealed class StationContext
 {
     private readonly Dictionary<string, ExecutionPlan> plansByModule = new(StringComparer.Ordinal);
     private readonly Dictionary<string, ExecutionPlan> plansByTopics = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, FieldOwnersCache> owners = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, InputCache> inputCaches = new(StringComparer.Ordinal);
     private readonly StationTimers[] timers;
 
     public StationContext(
@@ -108,9 +107,9 @@ internal sealed class StationContext
     public bool IsDependency(string name, GroupClock clock) =>
         Modules.TryGetValue(name, out var module) && OutputOf(module) is not null && ClockOf(module) == clock;
 
-    internal FieldOwnersCache OwnersOf(ModuleConfiguration module)
+    internal InputCache InputCacheOf(ModuleConfiguration module)
     {
-        if (!owners.TryGetValue(module.Name, out var cache)) owners.Add(module.Name, cache = new FieldOwnersCache());
+        if (!inputCaches.TryGetValue(module.Name, out var cache)) inputCaches.Add(module.Name, cache = new InputCache());
         return cache;
     }
 }

@@ -226,7 +226,7 @@ internal sealed class NodeMetrics : IDisposable
     }
 
     /// <summary>Counts an error. The type must come from a small fixed set, because it is a label.</summary>
-    public void Error(string errorType) => errors.Add(1, new KeyValuePair<string, object?>("error_type", errorType));
+    public void Error(string errorType, int count = 1) => errors.Add(count, new KeyValuePair<string, object?>("error_type", errorType));
 
     public void LateItems(string topic, int count) => lateItems.Add(count, Topic(topic));
 
@@ -267,32 +267,33 @@ internal sealed class NodeMetrics : IDisposable
 
     public void BatchOpened() => Interlocked.Increment(ref batchesOpened);
 
-    /// <summary>Records the data quality of a module input.</summary>
-    public void InputAssembled(string module, DataQuality quality)
+    /// <summary>Records the data quality of one or more module inputs.</summary>
+    public void InputAssembled(string module, DataQuality quality, int count = 1)
     {
-        availabilityRatio.Record(quality.AvailabilityRatio);
+        var ratio = quality.AvailabilityRatio;
+        for (var input = 0; input < count; input++) availabilityRatio.Record(ratio);
         missingTopics.Record(quality.MissingTopics.Count, Module(module));
         failedTopics.Record(quality.FailedTopics.Count, Module(module));
     }
 
     /// <summary>Records whether a module input contained the output of a dependency.</summary>
-    public void DependencySeen(string module, string dependency, bool available) =>
-        dependencyInputs.Add(1, Module(module), new("dependency", dependency), new("available", available ? "true" : "false"));
+    public void DependencySeen(string module, string dependency, bool available, int count = 1) =>
+        dependencyInputs.Add(count, Module(module), new("dependency", dependency), new("available", available ? "true" : "false"));
 
     /// <summary>Records the duration and outcome of one call attempt.</summary>
     public void CallFinished(string module, double seconds, CallOutcomeKind outcome) =>
         callSeconds.Record(seconds, Module(module), new("outcome", outcome.Label()));
 
-    /// <summary>
-    /// Records the final outcome of an input. <paramref name="seconds"/> includes the wait for the pool, every attempt and the delays between attempts.
-    /// </summary>
-    public void InputProcessed(string module, double seconds, CallOutcomeKind outcome)
+    /// <summary>Records the time from an input to its final outcome.</summary>
+    public void InputTook(double seconds) => processingSeconds.Record(seconds);
+
+    /// <summary>Counts the inputs of a module that have reached a final outcome.</summary>
+    public void InputsProcessed(string module, CallOutcomeKind outcome, int count = 1)
     {
-        processed.Add(1);
-        processingSeconds.Record(seconds);
-        if (outcome == CallOutcomeKind.Result) results.Add(1, Module(module));
-        else if (outcome == CallOutcomeKind.Error) Error("call_error");
-        else if (outcome == CallOutcomeKind.Timeout) Error("call_timeout");
+        processed.Add(count);
+        if (outcome == CallOutcomeKind.Result) results.Add(count, Module(module));
+        else if (outcome == CallOutcomeKind.Error) Error("call_error", count);
+        else if (outcome == CallOutcomeKind.Timeout) Error("call_timeout", count);
     }
 
     /// <param name="results">The number of stations with a result. A batch without results is not uploaded.</param>

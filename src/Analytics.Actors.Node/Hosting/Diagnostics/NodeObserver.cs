@@ -106,6 +106,7 @@ internal sealed class NodeObserver : IDisposable
         // Frequent counts are summed here, so that the executors update the shared totals only once per call of this method.
         var calls = default(ActivityBucket);
         var outcomes = 0;
+        var processed = new ProcessedInputs(Metrics);
         foreach (var shardEvent in events)
         {
             switch (shardEvent)
@@ -116,11 +117,13 @@ internal sealed class NodeObserver : IDisposable
                     break;
                 case CallEnded ended:
                     calls = calls.WithCall(ended.Outcome, ended.IsFinal, Math.Max(0, nowMs - ended.InputMs));
-                    OnCallEnded(ended, nowMs);
+                    if (ended.IsFinal) processed.Add(ended.Module, ended.Outcome, nowMs - ended.InputMs);
+                    OnCallEnded(ended);
                     break;
                 case HandlerCallEnded ended:
                     calls = calls.WithCall(ended.Outcome, ended.IsFinal, Math.Max(0, nowMs - ended.InputMs));
-                    OnHandlerCallEnded(ended, nowMs);
+                    if (ended.IsFinal) processed.Add(ended.Handler, ended.Outcome, nowMs - ended.InputMs);
+                    OnHandlerCallEnded(ended);
                     break;
                 case ForecastScored scored:
                     Metrics.Forecasts.Add(scored.Module, scored.Scores);
@@ -240,21 +243,25 @@ internal sealed class NodeObserver : IDisposable
             }
         }
 
+        processed.Flush();
         if (outcomes > 0) Metrics.OutcomesAccepted(outcomes);
         if (calls != default) LastHour.Add(nowMs, calls);
     }
 
-    /// <summary>Records the input of a module call. A retry has the same input and is not counted again.</summary>
-    public void CallBegins(ModuleCall call)
+    /// <summary>Records the inputs of module calls. A retry has the same input and is not counted again.</summary>
+    public void CallsBegin(ReadOnlySpan<ModuleCall> calls)
     {
-        // The input of a batch handler has no topics, so it would distort the data quality metrics.
-        if (call.Id.Attempt > 1 || call.Module.HandlerOf is not null) return;
-        var quality = call.Input.Quality;
-        Metrics.InputAssembled(call.Module.Name, quality);
-        if (!dependencies.TryGetValue(call.Module.Name, out var needed)) return;
-        for (var index = 0; index < needed.Count; index++)
+        for (int first = 0, end; first < calls.Length; first = end)
         {
-            Metrics.DependencySeen(call.Module.Name, needed[index].Module, quality.AvailableTopics.Contains(needed[index].Topic));
+            var (module, quality, count) = (calls[first].Module, calls[first].Input.Quality, 0);
+            for (end = first; end < calls.Length && ReferenceEquals(calls[end].Input.Quality, quality) && calls[end].Module.Name == module.Name; end++)
+                if (calls[end].Id.Attempt <= 1) count++;
+            // The input of a batch handler has no topics, so it would distort the data quality metrics.
+            if (count == 0 || module.HandlerOf is not null) continue;
+            Metrics.InputAssembled(module.Name, quality, count);
+            if (!dependencies.TryGetValue(module.Name, out var needed)) continue;
+            for (var index = 0; index < needed.Count; index++)
+                Metrics.DependencySeen(module.Name, needed[index].Module, quality.AvailableTopics.Contains(needed[index].Topic), count);
         }
     }
 
@@ -463,10 +470,8 @@ internal sealed class NodeObserver : IDisposable
         Metrics.Dispose();
     }
 
-    private void OnCallEnded(CallEnded ended, long nowMs)
+    private void OnCallEnded(CallEnded ended)
     {
-        var seconds = Math.Max(0, nowMs - ended.InputMs) / 1000.0;
-        if (ended.IsFinal) Metrics.InputProcessed(ended.Module, seconds, ended.Outcome);
         if (ended.Outcome is CallOutcomeKind.Result or CallOutcomeKind.Nothing)
         {
             Issues.Resolve(ended.Station, ended.Module, StationIssue.Call);
@@ -480,10 +485,8 @@ internal sealed class NodeObserver : IDisposable
         logger.CallFailed(ended.Module, ended.Station, ended.Reason, again);
     }
 
-    private void OnHandlerCallEnded(HandlerCallEnded ended, long nowMs)
+    private void OnHandlerCallEnded(HandlerCallEnded ended)
     {
-        var waitedMs = Math.Max(0, nowMs - ended.InputMs);
-        if (ended.IsFinal) Metrics.InputProcessed(ended.Handler, waitedMs / 1000.0, ended.Outcome);
         if (ended.Outcome is CallOutcomeKind.Result or CallOutcomeKind.Nothing)
         {
             logger.HandlerFinished(

@@ -46,7 +46,7 @@ internal sealed class Mailbox<T>(long bytesMax)
             if (itemBytes == 0)
             {
                 control.Add((item, 0));
-                hasControl.Set();
+                if (!hasControl.IsSet) hasControl.Set();
             }
             else
             {
@@ -57,7 +57,7 @@ internal sealed class Mailbox<T>(long bytesMax)
                 bytes += itemBytes;
             }
 
-            hasItems.Set();
+            if (!hasItems.IsSet) hasItems.Set();
             return true;
         }
     }

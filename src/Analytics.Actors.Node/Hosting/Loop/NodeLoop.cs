@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Fetching;
@@ -33,7 +34,7 @@ internal sealed record EffectTargets(
 internal sealed class NodeLoop
 {
     // The number of messages that are handled before their effects are executed.
-    private const int SettleAfter = 64;
+    private const int SettleAfter = 256;
 
     private static readonly TimeSpan LongestWait = TimeSpan.FromMilliseconds(500);
 
@@ -253,6 +254,7 @@ internal sealed class NodeLoop
 
     private void Dispatch()
     {
+        observer.CallsBegin(CollectionsMarshal.AsSpan(callsToStart));
         if (callsToStart.Count > 0) pool!.Begin(callsToStart);
         callsToStart.Clear();
         if (outputsToSend.Count > 0) outputs.Send(outputsToSend);
@@ -263,10 +265,7 @@ internal sealed class NodeLoop
     {
         switch (effect)
         {
-            case BeginCall begin:
-                observer.CallBegins(begin.Call);
-                callsToStart.Add(begin.Call);
-                break;
+            case BeginCall begin: callsToStart.Add(begin.Call); break;
             case SendOutputs send: outputsToSend.Add(send); break;
             case OutputEffect other: outputs.Execute(other); break;
             case Commit commit: _ = CommitAsync(commit.Checkpoints); break;

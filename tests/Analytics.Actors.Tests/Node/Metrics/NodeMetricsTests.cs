@@ -55,11 +55,16 @@ public sealed partial class NodeMetricsTests(ITestOutputHelper output) : IDispos
         metrics.CallFinished("pv_prediction", 0.1, CallOutcomeKind.Error);
         metrics.CallFinished("pv_prediction", 0.1, CallOutcomeKind.Error);
         metrics.CallFinished("SOH_model", 30, CallOutcomeKind.Timeout);
-        metrics.InputProcessed("pv_prediction", 0.004, CallOutcomeKind.Result);
-        metrics.InputProcessed("pv_prediction", 0.3, CallOutcomeKind.Result);
-        metrics.InputProcessed("pv_prediction", 0.2, CallOutcomeKind.Nothing);
-        metrics.InputProcessed("pv_prediction", 1.5, CallOutcomeKind.Error);
-        metrics.InputProcessed("SOH_model", 31, CallOutcomeKind.Timeout);
+        metrics.InputTook(0.004);
+        metrics.InputsProcessed("pv_prediction", CallOutcomeKind.Result);
+        metrics.InputTook(0.3);
+        metrics.InputsProcessed("pv_prediction", CallOutcomeKind.Result);
+        metrics.InputTook(0.2);
+        metrics.InputsProcessed("pv_prediction", CallOutcomeKind.Nothing);
+        metrics.InputTook(1.5);
+        metrics.InputsProcessed("pv_prediction", CallOutcomeKind.Error);
+        metrics.InputTook(31);
+        metrics.InputsProcessed("SOH_model", CallOutcomeKind.Timeout);
         metrics.DeadLettered("PARAM", "not_json");
         metrics.CheckpointFailed(CheckpointFailure.Fenced);
 
@@ -304,7 +309,8 @@ public sealed partial class NodeMetricsTests(ITestOutputHelper output) : IDispos
             metrics.RecordsApplied("PARAM", 1);
             metrics.RecordsFetched("PARAM", 1);
             metrics.CallFinished("pv_prediction", 0.01, CallOutcomeKind.Result);
-            metrics.InputProcessed("pv_prediction", 0.01, CallOutcomeKind.Error);
+            metrics.InputTook(0.01);
+            metrics.InputsProcessed("pv_prediction", CallOutcomeKind.Error);
             metrics.InputAssembled("pv_prediction", quality);
             metrics.DependencySeen("station_guidance", "load_prediction", true);
             metrics.Produced("PARAM", 0.01);
