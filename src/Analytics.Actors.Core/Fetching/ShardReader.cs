@@ -56,6 +56,9 @@ internal sealed class ShardReader
     /// <summary>True if fetched records wait for capacity in the shard. One group may wait although the shard is not full.</summary>
     public bool HasWaitingRuns => active.Exists(static merge => merge.Wait == WaitReason.Capacity);
 
+    /// <summary>The merges of the shard's groups, in the order of the pipeline.</summary>
+    public IReadOnlyList<GroupMerge> Groups => groups;
+
     /// <summary>What the shard's merges wait for.</summary>
     public IEnumerable<MergeWait> Waits => groups.Union(active).Select(merge => merge.Describe()).OfType<MergeWait>();
 

@@ -2,6 +2,7 @@ using Analytics.Actors.Core.Fetching.Merging;
 using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Core.Shards.Intake;
 using Analytics.Actors.Core.Sources;
 using Analytics.Actors.Core.Times;
 
@@ -87,6 +88,30 @@ internal sealed class ShardReaders(FetchLimits limits)
     {
         for (var index = 0; index < readers.Count; index++)
             if (readers.GetValueAtIndex(index).Settle(nowMs)) changed.Add(readers.GetKeyAtIndex(index));
+        if (changed.Count > 1) FindSlowerShards();
         requests.Take(effects);
+    }
+
+    // Shards of different pipeline versions may disagree about a group's index for a moment, which only misjudges their speed.
+    private void FindSlowerShards()
+    {
+        for (var group = 0; group < readers.GetValueAtIndex(0).Groups.Count; group++)
+        {
+            var (earliestMs, latestMs) = (long.MaxValue, 0L);
+            for (var index = 0; index < readers.Count; index++)
+            {
+                if (LaggingIntake(index, group) is { Clock.LimitMs: var timeMs })
+                    (earliestMs, latestMs) = (Math.Min(earliestMs, timeMs), Math.Max(latestMs, timeMs));
+            }
+
+            for (var index = 0; latestMs > 0 && index < readers.Count; index++)
+                if (LaggingIntake(index, group) is { } intake) intake.Load.ReadAhead.IsBehind = intake.Clock.LimitMs < (earliestMs + latestMs) / 2;
+        }
+    }
+
+    private GroupIntake? LaggingIntake(int reader, int group)
+    {
+        var groups = readers.GetValueAtIndex(reader).Groups;
+        return group < groups.Count && groups[group].Intake is { Clock: { IsLagging: true, LimitMs: > 0 } } intake ? intake : null;
     }
 }

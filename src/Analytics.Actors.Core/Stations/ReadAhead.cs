@@ -29,6 +29,12 @@ internal sealed class ReadAhead
     private readonly List<RunningCalls> modules = [];
     private int calls, portionCalls = PortionCallsMax;
 
+    /// <summary>
+    /// True if the shard is among the slower half of those that read the backlog. It then runs twice as many calls, so that the shards stay together.
+    /// Otherwise batches would stay open for the slowest shard, and that shard would need a fetch of its own.
+    /// </summary>
+    public bool IsBehind { get; set; }
+
     /// <summary>Counts a call that a record or a timer has made ready.</summary>
     public void Add(RunningCalls module)
     {
@@ -43,9 +49,16 @@ internal sealed class ReadAhead
     public bool IsFarEnough()
     {
         if (calls < portionCalls) return false;
-        if (modules.TrueForAll(static module => module.Count >= module.BusyCount)) return true;
+        if (AreAllBusy()) return true;
         calls = 0;
         modules.Clear();
         return false;
+    }
+
+    private bool AreAllBusy()
+    {
+        foreach (var module in modules)
+            if (module.Count / (IsBehind ? 2 : 1) < module.BusyCount) return false;
+        return true;
     }
 }
