@@ -42,10 +42,8 @@ internal sealed class OutcomeRouter(ShardSettings settings, ShardOutputs outputs
         var isResult = outcome == Outcome.Result;
         var common = new CommonOutcome(module, pending, outcome, reason, attempt, isResult ? version ?? "" : "", isResult ? forecastStartMs : null);
         outputs.Recent.Add(new RecentOutcome(nowMs, station, module, pending.BatchId, outcome, reason, attempt, call));
-        var to = pending.ShardOf(module, settings.ShardCount) ?? outputs.Shard.Value;
         var own = new StationOutcome(station, result, call?.TookMs ?? 0);
-        if (to == outputs.Shard.Value) Deliver(common, own, nowMs);
-        else outputs.Forward(to, common, own);
+        if (!outputs.TryForward(common, own)) Deliver(common, own, nowMs);
     }
 
     private void Deliver(in CommonOutcome common, in StationOutcome own, long nowMs)

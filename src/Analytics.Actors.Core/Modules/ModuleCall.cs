@@ -26,3 +26,13 @@ internal sealed record ModuleCall(CallId Id, ModuleConfiguration Module, ModuleI
     /// <summary>True for a copy of a call that only tests whether the module works.</summary>
     public bool IsProbe { get; init; }
 }
+
+/// <summary>Compares calls by reference. It hashes their ids, because the first identity hash of an object is slow.</summary>
+internal sealed class SameCall : IEqualityComparer<ModuleCall>
+{
+    public static int HashOf(ModuleCall call) => (int)call.Id.Trigger + (call.Id.Shard.Value * 1_000_003);
+
+    public bool Equals(ModuleCall? left, ModuleCall? right) => ReferenceEquals(left, right);
+
+    public int GetHashCode(ModuleCall call) => HashOf(call);
+}

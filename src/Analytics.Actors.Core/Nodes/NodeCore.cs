@@ -182,11 +182,7 @@ internal sealed class NodeCore
                 break;
             case SourceOpened opened: sources.Open(opened.Opening, nowMs); break;
             case PositionsSeen seen: positions.Update(seen.Positions, nowMs); break;
-            case EpochsSeen seen:
-                // A lower epoch was read before the takeover.
-                foreach (var slot in slots.Values.Where(slot => slot.Shard?.Epoch.Value < seen.Epochs.GetValueOrDefault(slot.Id).Value).ToList())
-                    Fenced(slot, nowMs, effects);
-                break;
+            case EpochsSeen seen: CheckEpochs(seen, nowMs, effects); break;
             case LogEndsSeen(var ends, var isPeriodic):
                 // The clock was set back during the request, so the response would look like the end of an outage.
                 if (ends.AskedMs > nowMs) break;
@@ -247,6 +243,13 @@ internal sealed class NodeCore
         }
 
         entered = null;
+    }
+
+    private void CheckEpochs(EpochsSeen seen, long nowMs, List<NodeEffect> effects)
+    {
+        // A lower epoch was read before the takeover.
+        foreach (var slot in slots.Values.Where(slot => slot.Shard?.Epoch.Value < seen.Epochs.GetValueOrDefault(slot.Id).Value).ToList())
+            Fenced(slot, nowMs, effects);
     }
 
     // When the clock is set back, all timers move with it. Otherwise nothing would be committed until the clock had caught up.

@@ -63,12 +63,19 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     }
 
     /// <summary>Queues an outcome for the shard that owns its batch. The next checkpoint puts the outcome into the outbox.</summary>
-    public void Forward(int to, in CommonOutcome common, in StationOutcome own)
+    /// <returns>False if this shard owns the batch.</returns>
+    public bool TryForward(in CommonOutcome common, in StationOutcome own)
     {
+        if (common.Batch.IsHome) return false;
+        if (!UsesNewFormats || !outcomes.TryJoin(common, own))
+        {
+            var (to, source) = (common.Batch.ShardOf(common.Module, settings.ShardCount)!.Value, common.Batch.Source);
+            if (to == shard.Value) return false;
+            outcomes.Begin(DestinationOf(MessageChannel.Batches, source.Topic, source.Partition, to), common, own);
+        }
+
         ForwardedBytes += own.Result.Length + PieceOverhead;
-        if (UsesNewFormats && outcomes.TryJoin(common, own)) return;
-        var source = common.Batch.Source;
-        outcomes.Begin(DestinationOf(MessageChannel.Batches, source.Topic, source.Partition, to), common, own);
+        return true;
     }
 
     /// <summary>Queues a record's manifest for the shard that owns its batches. The next checkpoint puts the manifest into the outbox.</summary>

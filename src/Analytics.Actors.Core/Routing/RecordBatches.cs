@@ -15,10 +15,13 @@ namespace Analytics.Actors.Core.Routing;
 /// </summary>
 internal sealed class TopicBatches
 {
+    private const int SharedIdsMax = 32_768;
+
     private readonly List<ModuleConfiguration> byRecord, byWindow;
     private readonly FieldLocator? time;
     private readonly ShardSettings settings;
     private readonly LocalClock clock;
+    private readonly HashSet<string> sharedIds = new(Utf8Names.Comparer);
     private RecordBatches? current;
 
     /// <param name="topics">The declarations that receive items of the same record. The first one with a window batch provides the event
@@ -47,6 +50,15 @@ internal sealed class TopicBatches
     /// </summary>
     public RecordBatches? Begin(in LogRecord record, int incarnation, RoutedRecord into) =>
         byRecord.Count + byWindow.Count == 0 ? null : (current ??= new RecordBatches(this)).Begin(record, incarnation, into);
+
+    // Open batches keep the ids of their stations. A new string per record and station would be work for every garbage collection.
+    private string Share(ReadOnlySpan<byte> id)
+    {
+        if (sharedIds.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(id, out var shared)) return shared;
+        if (sharedIds.Count == SharedIdsMax) sharedIds.Clear();
+        sharedIds.Add(shared = Utf8Names.Comparer.Create(id));
+        return shared;
+    }
 
     /// <summary>Collects the batch manifests of one record, one station event at a time.</summary>
     internal sealed class RecordBatches(TopicBatches topic)
@@ -87,7 +99,7 @@ internal sealed class TopicBatches
         /// <summary>Adds the station of an event that passed <see cref="CanAdd"/>, and returns the event's window batches.</summary>
         public RoutedEvents.RowRange Add(in SplitEvent splitEvent)
         {
-            var station = splitEvent.StationText;
+            var station = stations.Count == 0 ? splitEvent.StationText : topic.Share(splitEvent.Station.Span);
             stations.Add(station);
 
             var references = into.Events.Batches;

@@ -14,8 +14,8 @@ internal sealed class ModuleQueue(string module) : INamed
     /// </summary>
     public const long GivenUp = long.MinValue;
 
-    // The lists are allocated lazily, because most queues are empty. A trigger that waits for outputs keeps its position in the ready list.
-    private List<Trigger>? ready;
+    // Most queues hold at most one call, and allocate no list. A trigger that waits for outputs keeps its position in the ready list.
+    private SmallList<Trigger> ready;
     private List<Trigger>? waiting;
 
     public string Name => module;
@@ -39,49 +39,47 @@ internal sealed class ModuleQueue(string module) : INamed
     /// <summary>The module's latest result if no window stores it. It is used only for diagnostics.</summary>
     public ReadOnlyMemory<byte> LastResult { get; set; }
 
-    public int Count => ReadyCount + WaitingCount + (Running is null ? 0 : 1);
+    public int Count => ready.Count + WaitingCount + (Running is null ? 0 : 1);
 
     /// <summary>True if a call is running or will start without further records or timers of the station's clock.</summary>
     public bool IsBusy => Running is not null || Next is not null;
 
     /// <summary>The trigger that has its input and waits for no other call of the module, or null.</summary>
-    public Trigger? Next => Running is null && !IsStuck && ReadyCount > 0 && ready![0].Captured is not null ? ready[0] : null;
+    public Trigger? Next => Running is null && !IsStuck && ready.Count > 0 && ready[0].Captured is not null ? ready[0] : null;
 
     /// <summary>All triggers, with the running trigger first.</summary>
-    public IEnumerable<Trigger> All => (Running is null ? [] : new[] { Running }).Concat(ready ?? []).Concat(waiting ?? []);
+    public IEnumerable<Trigger> All => (Running is null ? [] : new[] { Running }).Concat(ready).Concat(waiting ?? []);
 
     /// <summary>Returns the trigger at a position of <see cref="All"/>.</summary>
     public Trigger this[int index] =>
-        Running is not null && index-- == 0 ? Running : index < ReadyCount ? ready![index] : waiting![index - ReadyCount];
+        Running is not null && index-- == 0 ? Running : index < ready.Count ? ready[index] : waiting![index - ready.Count];
 
     /// <summary>The newest trigger whose call has not started. A coalescing module reuses this trigger.</summary>
-    public Trigger? Latest => ReadyCount > 0 && ready![^1].Attempts == 0 ? ready[^1] : WaitingCount > 0 ? waiting![^1] : null;
+    public Trigger? Latest => ready.Count > 0 && ready[^1].Attempts == 0 ? ready[^1] : WaitingCount > 0 ? waiting![^1] : null;
 
     /// <summary>
     /// The next trigger, if no output arrived that would call the module. It reports no result once all earlier triggers have their
     /// outcomes.
     /// </summary>
     public Trigger? Skippable =>
-        Running is null && ReadyCount > 0 && ready![0] is { IsRequested: false, IsAwaiting: false, Captured: null } next ? next : null;
+        Running is null && ready.Count > 0 && ready[0] is { IsRequested: false, IsAwaiting: false, Captured: null } next ? next : null;
 
     /// <summary>The first of the triggers that wait for no topic and are not running.</summary>
-    public Trigger? First => ReadyCount > 0 ? ready![0] : null;
+    public Trigger? First => ready.Count > 0 ? ready[0] : null;
 
     /// <summary>The newest trigger that waits for no topic.</summary>
-    public Trigger? Last => ReadyCount > 0 ? ready![^1] : Running;
-
-    private int ReadyCount => ready?.Count ?? 0;
+    public Trigger? Last => ready.Count > 0 ? ready[^1] : Running;
 
     /// <summary>Returns when a retry or the end of a wait for a stuck call is due, in ms; null if there is none.</summary>
     /// <param name="canStart">True if calls are allowed to start.</param>
     public long? NextDueMs(bool canStart)
     {
-        if (ReadyCount == 0) return null;
+        if (ready.Count == 0) return null;
         if (IsStuck) return WaitUntilMs == GivenUp ? null : WaitUntilMs;
         return canStart && Next is { AwaitsIsolation: false } next ? next.RetryDueMs : null;
     }
 
-    public void Add(Trigger trigger) => (ready ??= []).Add(trigger);
+    public void Add(Trigger trigger) => ready.Add(trigger);
 
     public void AddWaiting(Trigger trigger) => (waiting ??= []).Add(trigger);
 
@@ -90,11 +88,14 @@ internal sealed class ModuleQueue(string module) : INamed
     public void RemoveWaiting(int index) => waiting!.RemoveAt(index);
 
     /// <summary>Returns a trigger to the front of the queue, because outcomes are reported in trigger order.</summary>
-    public void PutBack(Trigger trigger) => (ready ??= []).Insert(0, trigger);
+    public void PutBack(Trigger trigger) => ready.Prepend(trigger);
 
     public void Remove(Trigger trigger)
     {
-        if (ready?.Remove(trigger) != true) waiting?.Remove(trigger);
+        var index = 0;
+        while (index < ready.Count && ready[index] != trigger) index++;
+        if (index < ready.Count) ready.RemoveAt(index);
+        else waiting?.Remove(trigger);
     }
 
     /// <summary>Marks the next trigger as running and returns it. Returns null if no call may start yet.</summary>
@@ -102,7 +103,7 @@ internal sealed class ModuleQueue(string module) : INamed
     {
         if (Next is not { AwaitsIsolation: false } next || next.RetryDueMs > nowMs) return null;
         Running = next;
-        ready!.RemoveAt(0);
+        ready.RemoveAt(0);
         return Running;
     }
 
@@ -110,7 +111,7 @@ internal sealed class ModuleQueue(string module) : INamed
     {
         var all = All.ToList();
         Running = null;
-        ready = null;
+        ready = default;
         waiting = null;
         return all;
     }
@@ -119,12 +120,13 @@ internal sealed class ModuleQueue(string module) : INamed
     public List<(Trigger Trigger, string Reason)> TakeCrashed(ModuleConfiguration configuration)
     {
         List<(Trigger, string)> crashed = [];
-        ready?.RemoveAll(trigger =>
+        for (var index = 0; index < ready.Count; index++)
         {
-            if (AttemptPolicy.CrashFailureOf(configuration, trigger) is not { } reason) return false;
-            crashed.Add((trigger, reason));
-            return true;
-        });
+            if (AttemptPolicy.CrashFailureOf(configuration, ready[index]) is not { } reason) continue;
+            crashed.Add((ready[index], reason));
+            ready.RemoveAt(index--);
+        }
+
         return crashed;
     }
 }

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
@@ -92,7 +93,8 @@ internal struct StationCalls
     {
         if (plan.IsEmpty && pending.Length == 0) return;
         var steps = plan.Steps;
-        var begun = steps.Length > 1 ? new Trigger?[steps.Length] : [];
+        var few = default(FewTriggers);
+        var begun = steps.Length <= FewTriggers.Length ? few : new Trigger?[steps.Length].AsSpan();
         for (var index = 0; index < steps.Length; index++)
         {
             var step = steps[index];
@@ -109,7 +111,7 @@ internal struct StationCalls
             if (station.Context.Calls.Modules.Delayed.Count > 0 && (step.IsDirect || planned > 0)) AwaitDelayed(station, plan, step.Module, ref awaited, nowMs);
             var trigger = Fire(station, step, awaited, planned, pending, own, nowMs, ownSpan, traceParent);
             trigger?.RecordMs = recordMs;
-            if (begun.Length > 0) begun[index] = trigger;
+            begun[index] = trigger;
         }
 
         for (var index = 0; index < pending.Length; index++)
@@ -566,4 +568,12 @@ internal struct StationCalls
             RecordMs = finished.RecordMs,
         }
         : finished.Batches is [{ IsHome: true } pending] ? pending : null;
+
+    [InlineArray(Length)]
+    private struct FewTriggers
+    {
+        public const int Length = 8;
+
+        private Trigger? first;
+    }
 }

@@ -19,7 +19,7 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
     // How long the module keeps running while the control call is pending.
     private const long CheckMs = 1_000;
 
-    private readonly Dictionary<ModuleCall, Excuse> running = new(ReferenceEqualityComparer.Instance);
+    private readonly Dictionary<ModuleCall, Excuse> running = new(new SameCall());
     private readonly HashSet<ModuleCall> stuck = new(ReferenceEqualityComparer.Instance);
     private readonly List<Failure> withheld = [];
     private readonly OutageEvidence evidence = new(name, node, host);

@@ -20,6 +20,20 @@ internal struct SmallList<T> : IReadOnlyList<T>
         Count++;
     }
 
+    internal void Prepend(T item)
+    {
+        if (Count > 0) (further ??= []).Insert(0, first);
+        first = item;
+        Count++;
+    }
+
+    internal void RemoveAt(int index)
+    {
+        ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual((uint)index, (uint)Count);
+        if (index == 0) first = Count > 1 ? further![0] : default!;
+        if (--Count > 0) further!.RemoveAt(Math.Max(0, index - 1));
+    }
+
     public readonly Enumerator GetEnumerator() => new(this);
 
     readonly IEnumerator<T> IEnumerable<T>.GetEnumerator() => GetEnumerator();

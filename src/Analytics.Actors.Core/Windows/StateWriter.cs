@@ -9,7 +9,7 @@ namespace Analytics.Actors.Core.Windows;
 /// <summary>
 /// Writes protobuf messages back to front, with the same bytes as the generated code. The length of a nested message is therefore known
 /// when its prefix is written. Write fields in descending field number, and repeated elements last to first. The instance is reused, holds
-/// a buffer only while it writes a message, and allocates only the finished bytes.
+/// a large buffer only while it writes a message, and allocates only the finished bytes.
 /// </summary>
 internal sealed class StateWriter
 {
@@ -133,9 +133,13 @@ internal sealed class StateWriter
     public byte[] Take()
     {
         var bytes = buffer.AsSpan(start).ToArray();
-        if (buffer.Length > 0) ArrayPool<byte>.Shared.Return(buffer);
-        buffer = [];
-        start = 0;
+        if (buffer.Length > FirstLength)
+        {
+            ArrayPool<byte>.Shared.Return(buffer);
+            buffer = [];
+        }
+
+        start = buffer.Length;
         return bytes;
     }
 

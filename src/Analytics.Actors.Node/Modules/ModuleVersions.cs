@@ -95,6 +95,11 @@ internal sealed class VersionedModule(IModule module, string version) : IVersion
     /// <summary>The keys of the settings that the module does not declare.</summary>
     public IReadOnlyList<string> UnusedSettings { get; init; } = [];
 
-    public async ValueTask<ModuleResult> CallAsync(ModuleInput input, CancellationToken cancellation) =>
-        await module.CallAsync(input, cancellation).ConfigureAwait(false) with { Version = version };
+    public ValueTask<ModuleResult> CallAsync(ModuleInput input, CancellationToken cancellation)
+    {
+        var result = module.CallAsync(input, cancellation);
+        return result.IsCompletedSuccessfully ? new(result.Result with { Version = version }) : AwaitAsync(result);
+    }
+
+    private async ValueTask<ModuleResult> AwaitAsync(ValueTask<ModuleResult> result) => await result.ConfigureAwait(false) with { Version = version };
 }

@@ -290,48 +290,54 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
         new Thread(Work) { IsBackground = true, Name = $"module-{name}" }.Start();
     }
 
+    // The runtime optimizes only methods that are called repeatedly, so this loop contains no work.
     private void Work()
     {
-        var isWaking = true;
-        while (true)
+        for (var isWaking = true; TryRunNext(ref isWaking);)
         {
-            ScheduledCall call;
-            var cancellation = new CancellationTokenSource();
-            lock (gate)
-            {
-                while (true)
-                {
-                    if (isWaking) waking--;
-                    isWaking = false;
-                    if (TakeNext() is { } taken)
-                    {
-                        call = taken;
-                        call.Code = codeOf(call.Call.Module.Name);
-                        call.Begin(time);
-                        running.Add(call, cancellation);
-                        break;
-                    }
-
-                    // Blocked calls may have caused more threads than the limit. The surplus threads exit.
-                    if (isClosed || idle >= limit) return;
-                    idle++;
-                    Monitor.Wait(gate);
-                    isWaking = !isClosed;
-                }
-            }
-
-            if (call.Group is { } group)
-            {
-                _ = RunAsync(call, group, cancellation.Token);
-                continue;
-            }
-
-            // If the module awaits something, this thread is free immediately and the outcome arrives asynchronously.
-            var outcome = RunAsync(call, cancellation.Token);
-            isWaking = outcome.IsCompletedSuccessfully;
-            if (isWaking) End(call, outcome.Result, true);
-            else _ = EndAsync(call, outcome);
         }
+    }
+
+    // Returns false if the thread must exit.
+    private bool TryRunNext(ref bool isWaking)
+    {
+        ScheduledCall call;
+        var cancellation = new CancellationTokenSource();
+        lock (gate)
+        {
+            while (true)
+            {
+                if (isWaking) waking--;
+                isWaking = false;
+                if (TakeNext() is { } taken)
+                {
+                    call = taken;
+                    call.Code = codeOf(call.Call.Module.Name);
+                    call.Begin(time);
+                    running.Add(call, cancellation);
+                    break;
+                }
+
+                // Blocked calls may have caused more threads than the limit. The surplus threads exit.
+                if (isClosed || idle >= limit) return false;
+                idle++;
+                Monitor.Wait(gate);
+                isWaking = !isClosed;
+            }
+        }
+
+        if (call.Group is { } group)
+        {
+            _ = RunAsync(call, group, cancellation.Token);
+            return true;
+        }
+
+        // If the module awaits something, this thread is free immediately and the outcome arrives asynchronously.
+        var outcome = RunAsync(call, cancellation.Token);
+        isWaking = outcome.IsCompletedSuccessfully;
+        if (isWaking) End(call, outcome.Result, true);
+        else _ = EndAsync(call, outcome);
+        return true;
     }
 
     // The calls of replaced code must not keep the new code from running.

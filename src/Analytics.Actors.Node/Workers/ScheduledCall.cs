@@ -46,6 +46,9 @@ internal class ScheduledCall(ModuleCall moduleCall, Action<ModuleCall, CallRepor
     /// <summary>Returns how long the code has run past its timeout. The value is negative before the timeout.</summary>
     public TimeSpan Overdue(TimeProvider time) => Elapsed(time) - TimeSpan.FromMilliseconds(moduleCall.Module.CallTimeoutMs);
 
+    // The first identity hash of an object is slow.
+    public override int GetHashCode() => SameCall.HashOf(moduleCall);
+
     public void Begin(TimeProvider time)
     {
         begunAt = time.GetTimestamp();

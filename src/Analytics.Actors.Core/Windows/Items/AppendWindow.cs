@@ -238,7 +238,7 @@ internal sealed class AppendWindow : TopicWindow
         if (count == Capacity)
         {
             var oldest = slots[0];
-            Context.Overwrites.CompareItems(item, oldest.Item.Span);
+            if (Topic.OutputOf is null) Context.Overwrites.CompareItems(item, oldest.Item.Span);
             slots[1..count].CopyTo(slots);
             var becomesInput = count == 1 && oldest.IsShared && (!Context.ExecutionPlan.IsEmpty || Topic.OutputOf is not null);
             slots[count - 1] = becomesInput ? AsSavedState(timeMs, item) : oldest.With(timeMs, item, Context.Pool);

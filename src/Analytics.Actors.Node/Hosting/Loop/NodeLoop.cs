@@ -37,6 +37,7 @@ internal sealed class NodeLoop
     private const int SettleAfter = 256;
 
     private static readonly TimeSpan LongestWait = TimeSpan.FromMilliseconds(500);
+    private static readonly TimePassed TimeHasPassed = new();
 
     private readonly int number;
     private readonly ShardRouter router;
@@ -170,39 +171,8 @@ internal sealed class NodeLoop
             meter.Attach();
             // A large record can wait for the transforms of other threads.
             TransformMemory.Progressed = meter.Progressed;
-            var time = new TimePassed();
             var priority = new OutcomePriority(router.ExecutorCount);
-            while (!isEnding)
-            {
-                var wait = core.NextDueMs is { } due
-                    ? TimeSpan.FromMilliseconds(Math.Clamp(due - NowMs, 0, LongestWait.TotalMilliseconds)) : LongestWait;
-                var outcomeWait = priority.WaitFor(wait, NowMs);
-                batch = outcomeWait is { } within ? mailbox.TakeControl(within) : mailbox.Take(wait, priority.DataBytes);
-                var woken = Stopwatch.GetTimestamp();
-                // This step keeps the wait out of the cost of a shard's next step.
-                meter.Step();
-                if (refusal is { } refused) throw refused;
-                foreach (var (item, bytes) in batch)
-                {
-                    if (item is NodeMessage message) core.Handle(message, NowMs, effects);
-                    else ((LoopQuery<NodeCore>)item).Execute(core);
-                    if (item is ShardsAssigned assigned) router.AssignmentsHandled(assigned.Shards);
-                    mailbox.Done(bytes);
-                    meter.Step();
-                    // Settle after a takeover, so that the shard's read positions are known before the next records are processed.
-                    // A commit between the outcomes of one group would store the remaining calls as pending, only to delete them again.
-                    if (++unsettled == SettleAfter || item is ShardTakenOver)
-                        Settle(mayCommit: !priority.IsInBurst && item is not CallReturned);
-                }
-
-                if (core.NextDueMs <= NowMs) core.Handle(time, NowMs, effects);
-                priority.TurnEnded(outcomeWait is not null, batch.Count == 0, core.PendingCalls, NowMs);
-                Settle(mayCommit: !priority.IsInBurst);
-                mailbox.EndTurn();
-                pool?.Pool.ShardsIdle();
-                Volatile.Write(ref busyTicks, busyTicks + Stopwatch.GetTimestamp() - woken);
-            }
-
+            while (!isEnding) RunTurn(priority);
             finished.TrySetResult();
         }
         catch (ObjectDisposedException) when (isEnding)
@@ -227,6 +197,38 @@ internal sealed class NodeLoop
                 releases.Clear();
             }
         }
+    }
+
+    // A method of its own, because the runtime optimizes only methods that are called repeatedly.
+    private void RunTurn(OutcomePriority priority)
+    {
+        var wait = core.NextDueMs is { } due
+            ? TimeSpan.FromMilliseconds(Math.Clamp(due - NowMs, 0, LongestWait.TotalMilliseconds)) : LongestWait;
+        var outcomeWait = priority.WaitFor(wait, NowMs);
+        batch = outcomeWait is { } within ? mailbox.TakeControl(within) : mailbox.Take(wait, priority.DataBytes);
+        var woken = Stopwatch.GetTimestamp();
+        // This step keeps the wait out of the cost of a shard's next step.
+        meter.Step();
+        if (refusal is { } refused) throw refused;
+        foreach (var (item, bytes) in batch)
+        {
+            if (item is NodeMessage message) core.Handle(message, NowMs, effects);
+            else ((LoopQuery<NodeCore>)item).Execute(core);
+            if (item is ShardsAssigned assigned) router.AssignmentsHandled(assigned.Shards);
+            mailbox.Done(bytes);
+            meter.Step();
+            // Settle after a takeover, so that the shard's read positions are known before the next records are processed.
+            // A commit between the outcomes of one group would store the remaining calls as pending, only to delete them again.
+            if (++unsettled == SettleAfter || item is ShardTakenOver)
+                Settle(mayCommit: !priority.IsInBurst && item is not CallReturned);
+        }
+
+        if (core.NextDueMs <= NowMs) core.Handle(TimeHasPassed, NowMs, effects);
+        priority.TurnEnded(outcomeWait is not null, batch.Count == 0, core.PendingCalls, NowMs);
+        Settle(mayCommit: !priority.IsInBurst);
+        mailbox.EndTurn();
+        pool?.Pool.ShardsIdle();
+        Volatile.Write(ref busyTicks, busyTicks + Stopwatch.GetTimestamp() - woken);
     }
 
     private void Settle(bool mayCommit)
