@@ -190,7 +190,7 @@ internal static class StationRows
                 Row = saved.Row,
             };
             station.CoreIsDirty |= AttemptPolicy.Restore(station.Context.Calls, trigger, saved.Attempts, saved.Failures, saved.Crashes);
-            trigger.Awaits.AddRange(saved.Awaits);
+            foreach (var id in saved.Awaits) trigger.Awaits.Add(id);
             foreach (var batch in saved.Batches) trigger.AddBatch(BatchStateMessage.FromMessage(batch));
             station.Context.Calls.Add(trigger, station);
             var queue = station.Calls.Of(saved.Module);

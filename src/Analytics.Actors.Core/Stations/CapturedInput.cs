@@ -47,7 +47,17 @@ internal sealed record CapturedInput(long TimeMs, CapturedTopic[] Topics)
     public long NodeTimeMs { get; init; } = TimeMs;
 
     /// <summary>The topics that have no data, or only the previous output of their module.</summary>
-    public IReadOnlyList<string> Without => NamesOf(static topic => topic.Status != TopicStatus.Available || topic.IsStale);
+    public IReadOnlyList<string> Without
+    {
+        get
+        {
+            foreach (ref readonly var topic in Topics.AsSpan())
+                if (IsWithout(topic)) return NamesOf(IsWithout);
+            return [];
+
+            static bool IsWithout(CapturedTopic topic) => topic.Status != TopicStatus.Available || topic.IsStale;
+        }
+    }
 
     /// <summary>Creates the input that the module receives.</summary>
     /// <exception cref="ShapeException">A topic is <see cref="TopicStatus.Faulted"/>.</exception>

@@ -92,10 +92,7 @@ internal sealed class ModuleQueue(string module) : INamed
 
     public void Remove(Trigger trigger)
     {
-        var index = 0;
-        while (index < ready.Count && ready[index] != trigger) index++;
-        if (index < ready.Count) ready.RemoveAt(index);
-        else waiting?.Remove(trigger);
+        if (!ready.Remove(trigger)) waiting?.Remove(trigger);
     }
 
     /// <summary>Marks the next trigger as running and returns it. Returns null if no call may start yet.</summary>

@@ -276,13 +276,13 @@ internal struct StationCalls
             foreach (var trigger in queue.All.Where(trigger => trigger.IsAwaiting).ToList())
             {
                 var module = modules[queue.Name];
-                trigger.Awaits.RemoveAll(id =>
+                foreach (var id in trigger.Awaits.ToList())
                 {
-                    if (!station.Context.Calls.TryFind(Math.Abs(id), out var before) || !module.Topics.Contains(modules[before.Module].OutputTopic))
-                        return true;
-                    before.Dependents.Add(trigger);
-                    return false;
-                });
+                    if (station.Context.Calls.TryFind(Math.Abs(id), out var before) && module.Topics.Contains(modules[before.Module].OutputTopic))
+                        before.Dependents.Add(trigger);
+                    else trigger.Awaits.Remove(id);
+                }
+
                 if (!trigger.IsAwaiting) Complete(station, module, queue, trigger, nowMs);
             }
         }
@@ -398,7 +398,7 @@ internal struct StationCalls
         for (var index = 0; index < awaited.Count; index++)
         {
             var before = awaited[index];
-            if (trigger.Awaits.Contains(before.Id) || trigger.Awaits.Contains(-before.Id)) continue;
+            if (trigger.Awaits.IndexOf(before.Id) >= 0 || trigger.Awaits.IndexOf(-before.Id) >= 0) continue;
             trigger.Awaits.Add(index < planned ? before.Id : -before.Id);
             before.Dependents.Add(trigger);
         }

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Windows;
@@ -13,7 +14,8 @@ internal sealed class Trigger(long id, string module)
     private TraceParents traces;
     private SmallList<PendingBatch> batches;
     private SmallList<Trigger> dependents;
-    private List<long>? awaits;
+    private SmallList<long> awaits;
+    private StrongBox<EventSpan>? span;
 
     /// <summary>The trigger's id, which is unique in its shard and never reused.</summary>
     public long Id { get; } = id;
@@ -30,10 +32,10 @@ internal sealed class Trigger(long id, string module)
     /// The data of its other topics is pinned while it waits. A negated id is a call of an earlier cause, which an outage has delayed. That call only
     /// supplies its output.
     /// </summary>
-    public List<long> Awaits => awaits ??= [];
+    public ref SmallList<long> Awaits => ref awaits;
 
     /// <summary>True if the trigger waits for the outcome of a dependency.</summary>
-    public bool IsAwaiting => awaits?.Count > 0;
+    public bool IsAwaiting => awaits.Count > 0;
 
     /// <summary>The triggers that wait or have waited for this outcome. A queue can be too long to search for each outcome.</summary>
     public ref SmallList<Trigger> Dependents => ref dependents;
@@ -105,7 +107,7 @@ internal sealed class Trigger(long id, string module)
     /// The event-time window of this call, or null if the module's trigger is not a <c>window</c>. In the JSON form, this is the field
     /// <c>_window</c>.
     /// </summary>
-    public EventSpan? Span { get; init; }
+    public EventSpan? Span { get => span?.Value; init => span = value is { } window ? new(window) : null; }
 
     /// <summary>The number of the call's own row, or 0 if the station's row holds the whole call.</summary>
     public long Row { get; set; }

@@ -27,6 +27,20 @@ internal struct SmallList<T> : IReadOnlyList<T>
         Count++;
     }
 
+    internal readonly int IndexOf(T item)
+    {
+        for (var index = 0; index < Count; index++)
+            if (EqualityComparer<T>.Default.Equals(this[index], item)) return index;
+        return -1;
+    }
+
+    internal bool Remove(T item)
+    {
+        var index = IndexOf(item);
+        if (index >= 0) RemoveAt(index);
+        return index >= 0;
+    }
+
     internal void RemoveAt(int index)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual((uint)index, (uint)Count);

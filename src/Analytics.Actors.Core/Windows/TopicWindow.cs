@@ -29,6 +29,9 @@ internal abstract class TopicWindow : INamed
     /// <summary>True if <see cref="Shape"/> has been computed for the current version.</summary>
     private protected bool HasCachedShape => shapedKnown;
 
+    /// <summary>True if building the shape again costs less than keeping it, which lets it survive garbage collections in every station.</summary>
+    private protected virtual bool IsShapeCheap => false;
+
     /// <summary>True if the window has changed since it was last checkpointed.</summary>
     internal bool IsDirty { get; set; }
 
@@ -143,7 +146,7 @@ internal abstract class TopicWindow : INamed
     }
 
     /// <summary>
-    /// Returns the window's contribution to a module input, or null if it contributes nothing. The result is cached per version.
+    /// Returns the window's contribution to a module input, or null if it contributes nothing. An expensive result is cached per version.
     /// </summary>
     /// <exception cref="ShapeException">The data cannot be shaped. The input then reports the topic as failed.</exception>
     public InputFragment? Shape()
@@ -151,7 +154,9 @@ internal abstract class TopicWindow : INamed
         if (shapedKnown) return shaped;
         try
         {
-            shaped = IsEmpty ? null : ShapeCore();
+            var fragment = IsEmpty ? null : ShapeCore();
+            if (!IsShapeCheap) (shaped, shapedKnown) = (fragment, true);
+            return fragment;
         }
         catch (Exception cause) when (cause is not ShapeException)
         {
@@ -159,9 +164,6 @@ internal abstract class TopicWindow : INamed
             throw new ShapeException(
                 $"Cannot build the module input from the window of {Topic.Name}{record}: {RecordFault.Describe(cause)}", cause);
         }
-
-        shapedKnown = true;
-        return shaped;
     }
 
     /// <summary>

@@ -115,12 +115,12 @@ internal sealed record NodeOptions
             ? calls : Environment.ProcessorCount, 1);
 
     /// <summary>
-    /// Returns how many calls fill a module's pool twice, so that no worker waits for the next call. Fewer than 32 would wake the workers too often.
+    /// Returns how many calls fill a module's pool twice, so that no worker waits for the next call. Fewer than 16 would wake the workers too often.
     /// </summary>
     public int BusyCallsOf(ModuleConfiguration module)
     {
         var (processes, threads, _) = WorkersOf(module.Pool);
-        return (int)Math.Clamp(2L * processes * threads * Math.Max(1, module.MaxStations), 32, int.MaxValue);
+        return (int)Math.Clamp(2L * processes * threads * Math.Max(1, module.MaxStations), 16, int.MaxValue);
     }
 
     /// <summary>Returns the effective configuration with one <c>key: value</c> per line. Secrets are masked.</summary>

@@ -19,6 +19,7 @@ internal sealed class AppendWindow : TopicWindow
 {
     // The limit in mode merge, where each entry holds a value for some key that no other entry has.
     private const int MergedEntriesMax = 1_024;
+    private const int SmallResultBytes = 128;
 
     // Most windows hold one entry and need no array. Larger windows use an array that grows as they fill.
     private Entry single;
@@ -43,6 +44,8 @@ internal sealed class AppendWindow : TopicWindow
     public override long? NewestTimeMs => Entries.NewestMs();
 
     public override long SizeBytes => Entries.SizeBytes();
+
+    private protected override bool IsShapeCheap => count == 1 && Topic.OutputOf is not null && Entries[0].Length <= SmallResultBytes;
 
     public override WindowChange Apply(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs)
     {

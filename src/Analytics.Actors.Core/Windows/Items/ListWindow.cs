@@ -32,6 +32,8 @@ internal sealed class ListWindow(WindowContext context) : TopicWindow(context)
 
     public override long SizeBytes => log.Bytes.Length;
 
+    private protected override bool IsShapeCheap => columns is not null && Plan.Fields.Length is > 0 and <= 4 && Topic.ShapeField is null;
+
     public override WindowChange Apply(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs)
     {
         List<RejectedItem>? rejected = null;
