@@ -27,6 +27,8 @@ internal static class Pickle
         Appends = (byte)'e', None = (byte)'N', NewTrue = 0x88, NewFalse = 0x89, BinInt = (byte)'J', Long = (byte)'L', BinFloat = (byte)'G',
         BinUnicode = (byte)'X';
 
+    public static ReadOnlySpan<byte> Start => [Proto, 4];
+
     /// <summary>Starts a pickle of protocol 5, which can refer to out-of-band buffers.</summary>
     public static ReadOnlySpan<byte> StartWithBuffers => [Proto, 5];
 
@@ -48,7 +50,7 @@ internal static class Pickle
     /// discard the output.</returns>
     public static bool TryWrite(ReadOnlySpan<byte> json, PooledBuffer to)
     {
-        if (!TryAppend(json, to.Add([Proto, 4]))) return false;
+        if (!TryAppend(json, to.Add(Start))) return false;
         to.Add(End);
         return true;
     }

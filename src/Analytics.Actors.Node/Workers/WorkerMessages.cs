@@ -4,7 +4,6 @@ using System.Runtime.InteropServices;
 using System.Text;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Records.Binary;
 
 namespace Analytics.Actors.Node.Workers;
 
@@ -80,15 +79,8 @@ internal static class WorkerMessages
 
     private static void Write(ModuleInput input, ArrayFields? arrays, ArrayBufferWriter<byte> to)
     {
-        if (arrays is not null)
-        {
-            ArrayInput.Write(input, arrays, to);
-            return;
-        }
-
-        using PooledBuffer json = new(), pickle = new();
-        input.WriteTo(json);
-        to.Write(Pickle.TryWrite(json.Written, pickle) ? pickle.Written : json.Written);
+        if (arrays is not null) ArrayInput.Write(input, arrays, to);
+        else InputPickle.Write(input, to);
     }
 
     /// <summary>Reads messages until the stream ends. Messages that arrive together are passed on together, so that they share one lock.</summary>

@@ -1,6 +1,9 @@
+using System.Buffers;
 using System.Diagnostics;
 using System.Text;
+using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Records.Binary;
+using Analytics.Actors.Core.Windows.Shaping;
 using Analytics.Actors.Node.Workers;
 using Analytics.Actors.Tests.Core.Records;
 
@@ -54,6 +57,26 @@ public class PickleTests
         verdicts.Distinct().ShouldBe(["same", "no JSON"], ignoreOrder: true);
     }
 
+    [Fact]
+    public async Task A_pickled_input_equals_its_JSON_form()
+    {
+        var shared = WorkerGroupTests.Input("S1").Quality;
+        var pairs = Enumerable.Range(0, 1_000).Select(number =>
+        {
+            var fragments = Enumerable.Range(0, random.Next(3)).Select(topic => new TopicFragment(
+                $"T{topic}", new JsonFragment([random.Pick(["a", "stationId", "_window"]), "站"], [Value(), Value()])));
+            var quality = random.Next(3) == 0 ? shared with { TotalTopics = number } : shared;
+            var input = new ModuleInput($"S\"{number}", 0, [.. fragments], quality) { Span = random.Next(2) == 0 ? null : new EventSpan(number, 2_000, 1) };
+            var pickle = new ArrayBufferWriter<byte>();
+            InputPickle.Write(input, pickle);
+            return $"{Convert.ToHexString(input.ToJson())},{Convert.ToHexString(pickle.WrittenSpan)}";
+        });
+
+        (await JudgeAsync(pairs)).ShouldBe(Enumerable.Repeat("same", 1_000));
+
+        byte[] Value() => new RandomJson(random).Value(2) is var json && json.AsSpan().IndexOf("\\ud800"u8) < 0 ? json : Value();
+    }
+
     [Theory]
     [InlineData("\"\\ud800\"")]
     [InlineData("[NaN]")]
@@ -66,11 +89,13 @@ public class PickleTests
         return Pickle.TryWrite(json, pickle) ? Convert.ToHexString(pickle.Written) : null;
     }
 
-    private static async Task<string[]> JudgeAsync(IEnumerable<byte[]> all)
+    private static Task<string[]> JudgeAsync(IEnumerable<byte[]> all) =>
+        JudgeAsync(all.Select(json => Pickled(json) is { } pickle ? $"{Convert.ToHexString(json)},{pickle}" : ""));
+
+    private static async Task<string[]> JudgeAsync(IEnumerable<string> pairs)
     {
-        var pairs = string.Join('\n', all.Select(json => Pickled(json) is { } pickle ? $"{Convert.ToHexString(json)},{pickle}" : ""));
         using var python = Process.Start(new ProcessStartInfo("python3", ["-c", Judge]) { RedirectStandardInput = true, RedirectStandardOutput = true })!;
-        await python.StandardInput.WriteAsync(pairs);
+        await python.StandardInput.WriteAsync(string.Join('\n', pairs));
         python.StandardInput.Close();
         var verdicts = await python.StandardOutput.ReadToEndAsync();
         await python.WaitForExitAsync();
