@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import pickle
 import struct
+import sys
 from typing import Any, NamedTuple, Tuple
 
 from .array_results import encode_with_arrays
@@ -37,15 +38,16 @@ def split_state(payload: bytes) -> Tuple[bytes, bytes]:
 
 def read_input(payload: bytes) -> Any:
     """Decode a module input. The node sends a pickle of plain values where it can, because Python reads that much faster than JSON."""
-    if payload[:1] == MARKER:
-        return read_arrays(payload)
-    return pickle.loads(payload) if payload[:1] == pickle.PROTO else json.loads(payload)
+    first = payload[:1]
+    if first == pickle.PROTO:
+        return pickle.loads(payload)
+    return read_arrays(payload) if first == MARKER else json.loads(payload)
 
 
 def encode_reply(returned: Any) -> Tuple[int, bytes]:
     """Return the message type and the payload for the return value of a call."""
     if type(returned) is dict:
-        return RESULT, encode_with_arrays(returned) or to_json(returned) or b""
+        return RESULT, ("numpy" in sys.modules and encode_with_arrays(returned)) or to_json(returned) or b""
     if type(returned) is WithState:
         kind, payload = encode_reply(returned.returned)
         return kind | HAS_STATE, STATE_LENGTH.pack(len(returned.state)) + returned.state + payload

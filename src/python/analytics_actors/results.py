@@ -35,11 +35,12 @@ def to_json(result: Any) -> Optional[bytes]:
         result = _object(result)
     try:
         return "".join(_quick.encode(result, 0)).encode()
-    except (TypeError, ValueError):
+    except BaseException as failure:
+        _quick.open.clear()
+        if not isinstance(failure, (TypeError, ValueError)):
+            raise
         # What is rare is looked for only once the quick way has failed: NaN, keys that are no text, half surrogate pairs.
         return _encode(_plain(result, "the result", 0)).encode()
-    finally:
-        _quick.open.clear()
 
 
 def _object(result: Any) -> Any:

@@ -20,7 +20,7 @@ import struct
 import sys
 import threading
 import time
-from typing import Any, Dict, List, Optional, Tuple
+from typing import Any, Dict, Iterator, List, Optional, Tuple
 
 from . import _traceparent, debugging, process
 from .errors import describe
@@ -36,6 +36,7 @@ ANSWER = struct.Struct("<BIII")
 TRACEPARENT_BYTES = 55
 
 MICROSECONDS_MAX = 0xFFFFFFFF
+SECONDS_MAX = MICROSECONDS_MAX / 1e6
 END_LIMIT_SECONDS = 5.0
 
 
@@ -65,8 +66,25 @@ class Channel:
         payload = self._incoming.read(length) if length else b""
         return (kind, number, payload) if len(payload) == length else None
 
+    def messages(self) -> Iterator[Tuple[int, int, bytes]]:
+        """Yield the messages until the pipe closes. Small messages are cut from one read, which is much faster than reading each."""
+        unpack, header_bytes = HEADER.unpack_from, HEADER.size
+        while data := self._incoming.peek():
+            start, size = 0, len(data)
+            while start + header_bytes <= size:
+                kind, number, length = unpack(data, start)
+                end = start + header_bytes + length
+                if end > size:
+                    break
+                yield kind, number, data[start + header_bytes:end]
+                start = end
+            if start:
+                self._incoming.read(start)
+            elif message := self.read():
+                yield message
+
     def write(self, kind: int, number: int, payload: bytes = b"", seconds: float = 0.0) -> None:
-        message = ANSWER.pack(kind, number, min(int(seconds * 1e6), MICROSECONDS_MAX), len(payload)) + payload
+        message = ANSWER.pack(kind, number, int(seconds * 1e6) if seconds < SECONDS_MAX else MICROSECONDS_MAX, len(payload)) + payload
         with self._writing:
             if not self._is_parent:
                 # A fork of the module's came back from the call as if it were the worker.
@@ -124,9 +142,11 @@ class Threads:
 
     def _work(self) -> None:
         take, call, write, clock = self._waiting.get, self._call, self._channel.write, time.perf_counter
+        last_trace = None
         while True:
             number, payload, state, trace = take()
-            _traceparent.set(trace)
+            if trace is not last_trace:
+                _traceparent.set(last_trace := trace)
             self.running += 1
             begun = clock()
             try:
@@ -254,11 +274,7 @@ def serve(channel: Channel) -> None:
     else:
         calls = Threads(channel, module.call, folders, threads)
     channel.write(READY, 0, json.dumps(module.report).encode())
-    while True:
-        message = channel.read()
-        if message is None:
-            break
-        kind, number, payload = message
+    for kind, number, payload in channel.messages():
         state = b""
         if kind & HAS_STATE:
             kind ^= HAS_STATE

@@ -1,0 +1,31 @@
+namespace Analytics.Actors.Tests.Node.Workers;
+
+[Trait("Tier", "Component")]
+public class WorkerChannelTests
+{
+    private const string Script = """
+        import io, random
+        from analytics_actors import worker
+
+        class Pieces(io.RawIOBase):
+            def __init__(self, data, rng):
+                self.data, self.rng = io.BytesIO(data), rng
+            def readable(self):
+                return True
+            def readinto(self, buffer):
+                return self.data.readinto(memoryview(buffer)[:self.rng.choice([1, 5, 40, 100_000])])
+
+        for seed in range(300):
+            rng = random.Random(seed)
+            sent = [(rng.randrange(9), number, rng.randbytes(rng.choice([0, 3, 30, 20_000]))) for number in range(rng.randrange(20))]
+            data = b"".join(worker.HEADER.pack(kind, number, len(payload)) + payload for kind, number, payload in sent)
+            unfinished = (worker.HEADER.pack(1, 1, 8) + b"1234567")[:rng.randrange(16)]
+            channel = worker.Channel.__new__(worker.Channel)
+            channel._incoming = io.BufferedReader(Pieces(data + unfinished, rng))
+            assert list(channel.messages()) == sent, seed
+        print("same")
+        """;
+
+    [NumPyFact]
+    public async Task A_worker_reads_every_whole_message_however_the_pipe_splits_it() => (await NumPy.RunAsync(Script)).ShouldBe("same");
+}
