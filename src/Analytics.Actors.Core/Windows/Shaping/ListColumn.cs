@@ -22,6 +22,7 @@ internal struct ListColumn(string name)
     private int width, numericCount;
 
     private int count;
+    private bool hasDropped;
 
     // The position after the newest value that an entry really has.
     private int presentEnd;
@@ -34,7 +35,14 @@ internal struct ListColumn(string name)
     private readonly int Stride => Math.Max(width, 1);
 
     /// <summary>Returns the current values. Later changes of the column do not affect them.</summary>
-    public readonly ListValues Snapshot() => new(text.Memory, numericCount == count ? numbers.Memory : default, width);
+    /// <param name="padding">The number of values that precede them in the input.</param>
+    public ListValues Snapshot(int padding, FillStrategy fill)
+    {
+        if (numericCount < count) return new ListValues(text.Memory, default, width);
+        // While a window fills, its inputs can share a constant padding too, unless that would multiply its memory.
+        var isPadded = padding > 0 && padding <= 16 * count && !hasDropped && width == Scalar && fill is FillStrategy.Zero or FillStrategy.Missing;
+        return new ListValues(text.Memory, isPadded ? numbers.Padded(padding, fill == FillStrategy.Zero ? 0 : double.NaN) : numbers.Memory, width);
+    }
 
     /// <param name="value">Empty if the entry lacks the field.</param>
     public void Add(ReadOnlySpan<byte> value, FillStrategy fill)
@@ -61,6 +69,7 @@ internal struct ListColumn(string name)
         }
 
         count--;
+        hasDropped = true;
         presentEnd = Math.Max(presentEnd - 1, 0);
     }
 
@@ -119,8 +128,8 @@ internal struct ListColumn(string name)
     private static ReadOnlySpan<byte> JsonSpace => " \t\r\n"u8;
 }
 
-/// <summary>The values of a <see cref="ListColumn"/> at one moment, before padding and before forward or linear fill.</summary>
+/// <summary>The values of a <see cref="ListColumn"/> at one moment, before forward or linear fill.</summary>
 /// <param name="Text">The JSON values, each followed by <see cref="ListColumn.Terminator"/>.</param>
-/// <param name="Numbers">Empty unless all values are numbers and nulls, or equally long lists of them.</param>
+/// <param name="Numbers">Empty unless all values are numbers and nulls, or equally long lists of them. It may include the padding.</param>
 /// <param name="RowLength">The length of those lists, or 0 if the values are not lists.</param>
 internal readonly record struct ListValues(ReadOnlyMemory<byte> Text, ReadOnlyMemory<double> Numbers, int RowLength);

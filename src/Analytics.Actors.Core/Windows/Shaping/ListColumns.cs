@@ -80,8 +80,9 @@ internal sealed class ListColumns(WindowPlan plan)
             plan.LastListNames = known = [.. columns.Where(static column => column.IsPresent).Select(static column => column.Name)];
         var lists = new ListValues[presentCount];
         presentCount = 0;
-        foreach (ref readonly var column in columns.AsSpan())
-            if (column.IsPresent) lists[presentCount++] = column.Snapshot();
+        var padding = plan.Topic.Pad ? Math.Max(0, plan.Topic.Window - Count) : 0;
+        foreach (ref var column in columns.AsSpan())
+            if (column.IsPresent) lists[presentCount++] = column.Snapshot(padding, plan.Topic.Fill);
         return new ListFragment(plan.Topic, known, lists, Count, times.Memory);
     }
 

@@ -75,7 +75,7 @@ internal sealed class ListFragment(TopicConfiguration topic, string[] names, Lis
         if (numbers.IsEmpty || (hasRows && Padding > 0 && !FillsFromNeighbors)) return false;
         var columns = Math.Max(rowLength, 1);
         var hasGaps = FillsFromNeighbors && !hasRows && HasGap(numbers.Span);
-        if (Padding > 0 || hasGaps)
+        if (numbers.Length < (count + Padding) * columns || hasGaps)
         {
             var all = new double[checked((count + Padding) * columns)];
             var padding = all.AsSpan(0, Padding * columns);

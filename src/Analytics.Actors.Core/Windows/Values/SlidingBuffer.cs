@@ -14,20 +14,33 @@ internal struct SlidingBuffer<T>
     /// <summary>Adds elements, which the caller must write at once.</summary>
     public Span<T> Append(int count)
     {
-        if (limit - end < count)
-        {
-            var length = end - start;
-            var larger = new T[limit = checked(length + count + Math.Max(length / 2, 4))];
-            Span.CopyTo(larger);
-            (array, start, end) = (larger, 0, length);
-        }
-
+        if (limit - end < count) Move(0, count);
         end += count;
         return array.AsSpan(end - count, count);
+    }
+
+    /// <summary>Returns the elements after copies of a value. The value must always be the same, and no first element may have been dropped.</summary>
+    public ReadOnlyMemory<T> Padded(int count, T value)
+    {
+        if (start < count)
+        {
+            Move(count, 0);
+            array.AsSpan(0, count).Fill(value);
+        }
+
+        return new ReadOnlyMemory<T>(array, start - count, end - start + count);
     }
 
     public void DropFirst(int count) => start += count;
 
     // The next element goes to a new array, because a reader may still see the dropped ones.
     public void DropLast(int count) => limit = end -= count;
+
+    private void Move(int before, int after)
+    {
+        var length = end - start;
+        var larger = new T[limit = checked(before + length + after + Math.Max((before + length) / 2, 4))];
+        Span.CopyTo(larger.AsSpan(before));
+        (array, start, end) = (larger, before, before + length);
+    }
 }
