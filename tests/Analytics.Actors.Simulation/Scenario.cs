@@ -17,6 +17,9 @@ internal sealed record Scenario
     public required int CallsMax { get; init; }
     public required long OutboxBytesMax { get; init; }
 
+    /// <summary>The number of running calls from which a shard stops reading a backlog. It is not drawn, so that a seed keeps its other values.</summary>
+    public int BusyCalls => 1 + (Records % 4);
+
     /// <summary>The number of checkpoints with write-ahead attempts after a crash. It is small, so that this phase often ends within a run.</summary>
     public int WriteAheadCheckpoints => 1 + (Records / 4);
 

@@ -81,7 +81,7 @@ internal static class Simulator
         DetailedEvents = true,
         EnvelopeBytesMax = scenario.EnvelopeBytesMax,
         CallsMax = scenario.CallsMax,
-        BusyCallsOf = _ => 1 + (scenario.Records % 4),
+        BusyCallsOf = _ => scenario.BusyCalls,
         CallBytesMax = 2 * scenario.OutboxBytesMax,
         WriteAheadCheckpoints = scenario.WriteAheadCheckpoints,
         OutboxBytesMax = scenario.OutboxBytesMax,

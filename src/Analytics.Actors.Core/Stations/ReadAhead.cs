@@ -23,6 +23,9 @@ internal sealed class RunningCalls(string module, int busyCount) : INamed
 /// </remarks>
 internal sealed class ReadAhead
 {
+    /// <summary>After this time, one more record is read. A shard with a long queue of slow calls would otherwise look stalled to the others.</summary>
+    public const long PauseMaxMs = 2_000;
+
     // The modules are judged after a portion of calls, so that records which call different modules are judged together.
     private const int PortionCallsMax = 32;
 

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Progress;
+using Analytics.Actors.Core.Shards;
 
 namespace Analytics.Actors.Simulation;
 
@@ -45,7 +46,7 @@ internal sealed class FetchChecker(Cluster cluster)
         waitingSince = [];
         foreach (var process in cluster.Alive.Where(IsHealthy))
         {
-            foreach (var shard in process.Executors.Running.Where(shard => shard.Fullness < 0.5))
+            foreach (var shard in process.Executors.Running.Where(HasCapacity))
             {
                 foreach (var partition in cluster.Sources)
                 {
@@ -63,6 +64,9 @@ internal sealed class FetchChecker(Cluster cluster)
             }
         }
     }
+
+    // A shard whose calls keep a module busy may leave a backlog in Kafka.
+    private bool HasCapacity(Shard shard) => shard.Fullness < 0.5 && shard.Calls.RunningCount < cluster.Scenario.BusyCalls;
 
     private bool IsHealthy(SimulatedProcess process) =>
         !process.IsFrozen && process.HaltedMs < World.NowMs - PollMs && cluster.Network.CanFetch(process.Node) && cluster.Network.ToStore(process.Node).IsUp

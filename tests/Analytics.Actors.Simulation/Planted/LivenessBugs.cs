@@ -21,6 +21,10 @@ internal static class LivenessBugs
         {
             OnExecutorLimits = limits => limits with { TurnShare = double.PositiveInfinity },
         },
+        () => new("idle-module-counts-as-busy", "timely-results: a backlog waits only for calls that are running")
+        {
+            OnSettings = settings => settings with { BusyCallsOf = _ => 0 },
+        },
         OnLoad("window-idle-time-discarded", (state, nowMs) => state.Spans?.ArrivedMs = nowMs),
         OnLoad("grid-idle-time-discarded", (state, nowMs) => state.Sampled?.ArrivedMs = nowMs),
     ];

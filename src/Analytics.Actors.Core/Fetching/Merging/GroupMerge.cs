@@ -197,7 +197,8 @@ internal sealed class GroupMerge
         if (!input.MayTake || AwaitsReceivers) return WaitReason.Receivers;
         if (shard.IsTurnOver || shard.Fullness >= fullnessMax) return WaitReason.Capacity;
         if (Intake.IsHeld) return WaitReason.Stations;
-        if ((clock.IsLagging || input.HasBacklog) && shard.Calls.IsAheadOfModules(Load)) return WaitReason.Capacity;
+        var mayPause = (clock.IsLagging || input.HasBacklog) && nowMs - progressMs < ReadAhead.PauseMaxMs;
+        if (mayPause && shard.Calls.IsAheadOfModules(Load)) return WaitReason.Capacity;
 
         if ((input.Time.IsUntimed ? TimeForUntimed(input, nowMs) : input.Key.TimeMs) is not { } timeMs) return WaitReason.Input;
         var overtakes = overdue is not null && inputs.Overtakes(input);
