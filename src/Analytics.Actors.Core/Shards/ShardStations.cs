@@ -3,6 +3,7 @@ using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Stations;
+using Analytics.Actors.Core.Stations.Timers;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 

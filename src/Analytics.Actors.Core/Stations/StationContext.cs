@@ -4,6 +4,7 @@ using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Core.Stations.Timers;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Items;

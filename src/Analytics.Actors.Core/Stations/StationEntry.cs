@@ -1,3 +1,5 @@
+using Analytics.Actors.Core.Stations.Timers;
+
 namespace Analytics.Actors.Core.Stations;
 
 /// <summary>What the shard records about a resident station. The station embeds it, so that the shard needs no table and no second cache miss.</summary>

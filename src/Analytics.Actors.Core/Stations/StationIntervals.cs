@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Core.Stations.Timers;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 

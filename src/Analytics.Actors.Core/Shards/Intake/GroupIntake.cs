@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Stations;
+using Analytics.Actors.Core.Stations.Timers;
 using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Core.Shards.Intake;

@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Stations;
+using Analytics.Actors.Core.Stations.Timers;
 
 namespace Analytics.Actors.Tests.Core.Shards;
 

@@ -1,4 +1,4 @@
-namespace Analytics.Actors.Core.Stations;
+namespace Analytics.Actors.Core.Stations.Timers;
 
 /// <summary>The wake-up timer of one station.</summary>
 internal sealed class StationTimer(string station, StationTimers queue)

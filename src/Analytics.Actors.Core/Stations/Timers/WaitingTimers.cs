@@ -1,7 +1,7 @@
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
 
-namespace Analytics.Actors.Core.Stations;
+namespace Analytics.Actors.Core.Stations.Timers;
 
 /// <summary>
 /// Holds the timers of one shard that are due, but must wait until the shard has read their sources. There is one queue for each topic, so a

@@ -3,7 +3,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 
-namespace Analytics.Actors.Core.Stations;
+namespace Analytics.Actors.Core.Stations.Timers;
 
 /// <summary>
 /// Fires the timers of one station's windows, each on the clock of its topic. An exact timer fires at its due time. An idle timer waits until the
