@@ -145,7 +145,7 @@ internal sealed class SuggestedPipeline
 
         lines.AddRange(DescribeUnusedViews(match.Modules, match.MissingNames));
         lines.Add(zoneLine);
-        lines.AddRange(suggested.Advice.Where(advice => match.ExistingNames[advice.Key] is null).Select(advice => advice.Value));
+        lines.AddRange(suggested.Advice.Where(advice => match.ExistingNames[advice.Declaration] is null).Select(advice => advice.Text));
         return lines;
     }
 

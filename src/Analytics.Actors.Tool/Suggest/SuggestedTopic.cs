@@ -47,8 +47,8 @@ internal sealed record SuggestedTopic(
     public string Sections => Source is null ? Text
         : $"  \"sources\": {{\n{Source}\n  }},\n  \"topics\": {{\n{string.Join(",\n", ShortEntries)}\n  }}";
 
-    /// <summary>The doubts that the command prints after the declarations, by the name of their declaration.</summary>
-    public IReadOnlyDictionary<string, string> Advice { get; private init; } = new Dictionary<string, string>();
+    /// <summary>The doubts and proposals that the command prints after the declarations.</summary>
+    public IReadOnlyList<(string Declaration, string Text)> Advice { get; private init; } = [];
 
     /// <summary>The lines that name the chosen columns of sessions, and the doubts about them.</summary>
     public IReadOnlyList<string> Summary { get; private init; } = [];
@@ -118,10 +118,12 @@ internal sealed record SuggestedTopic(
             declaration.Remark(declared.IsDerived ? DescribeRejected(tried.Count, rejected) : DescribeUsable(declared, sample, rejected));
         }
 
-        Dictionary<string, string> advice = [];
+        List<(string Declaration, string Text)> advice = [];
         foreach (var (declaration, declared) in declarations.Zip(topics))
             if (MissingMessages.Describe(pipeline, declared, sample.Records.Concat(settings.Log?.Examples ?? [])) is { } doubt)
-                declaration.Remark(advice[declared.Name] = doubt);
+                advice.Add((declared.Name, doubt));
+        if (StationKeys.Describe(pipeline, topic, records, settings.PartitionCount) is { } keyed) advice.Add((topics[0].Name, keyed));
+        foreach (var (name, text) in advice) declarations.Find(declaration => declaration.Name == name)!.Remark(text);
 
         return new SuggestedTopic(Write(declarations), [.. topics.Select(declared => declared.Name)],
             [.. readers.SelectMany(reader => reader.ByStation.Values.Take(StationsMax).Select(input => (reader.Declaration, input)))])

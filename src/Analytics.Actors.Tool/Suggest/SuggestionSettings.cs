@@ -14,6 +14,9 @@ internal sealed record SuggestionSettings
     /// <summary>The sessions of the file from which the records come, or null if the records must show what they are.</summary>
     public FoundSessions? Sessions { get; init; }
 
+    /// <summary>The partition count of the topic, or null if the records come from a file.</summary>
+    public int? PartitionCount { get; init; }
+
     /// <summary>The logs from which the records come, or null.</summary>
     public LogReading? Log { get; init; }
 

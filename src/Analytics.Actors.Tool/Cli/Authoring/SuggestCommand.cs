@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
+using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Texts;
 using Analytics.Actors.Node.Tracing;
@@ -115,7 +116,7 @@ internal sealed class SuggestCommand
     /// </summary>
     private static string Findings(SuggestedTopic suggested) => string.Join('\n', suggested.Text.Split('\n')
         .Where(line => line.StartsWith("    // ", StringComparison.Ordinal) || line.Contains("Uncertain", StringComparison.Ordinal))
-        .Select(line => line.Trim().TrimStart('/', ' ')).Except(suggested.Advice.Values));
+        .Select(line => line.Trim().TrimStart('/', ' ')).Except(suggested.Advice.Select(advice => advice.Text)));
 
     /// <summary>
     /// Returns the command that uses the written pipeline with the same input. Only the records of a topic need a running node.
@@ -146,8 +147,10 @@ internal sealed class SuggestCommand
         ParseResult parse, Sampled sampled, LocalClock? inEffect, bool mayDiffer, IEnumerable<string> taken)
     {
         if (sampled.Records.Count == 0) throw new BadArgumentsException($"{parse.GetValue(source)} contains no records to sample.");
-        var settings =
-            new SuggestionSettings { Taken = taken, Choices = columns.Read(parse), Sessions = sampled.Sessions, Log = sampled.Log };
+        var settings = new SuggestionSettings
+        {
+            Taken = taken, Choices = columns.Read(parse), Sessions = sampled.Sessions, Log = sampled.Log, PartitionCount = sampled.PartitionCount,
+        };
         var suggested = In(inEffect ?? sampled.Zone?.Zone ?? LocalClock.Utc);
         var found = sampled.Zone ?? suggested.Zone;
         // The preview must show the times that the written pipeline gives.
@@ -171,7 +174,7 @@ internal sealed class SuggestCommand
             ? $"The declaration sets its own \"timeZone\", because the current pipeline has \"{zone.Text}\"."
             : $"The declaration assumes \"timeZone\": \"{zone.Text}\", {(isGiven ? "as --time-zone specifies" : "as in the current pipeline")}.")
             + SuggestedPipeline.DescribeConflict(zone, found));
-        lines.AddRange(suggested.Advice.Values);
+        lines.AddRange(suggested.Advice.Select(advice => advice.Text));
         lines.Add($"Review the declaration. Then add it to {(suggested.Source is null ? "\"topics\" in " : "")}your pipeline file, "
             + "or repeat this command with --write FILE.");
         return string.Join('\n', lines);
@@ -238,7 +241,11 @@ internal sealed class SuggestCommand
             parse.InvocationConfiguration.Error, cancellation)
             .ConfigureAwait(false);
         using var lines = new MemoryStream(Encoding.UTF8.GetBytes(string.Join('\n', found.Select(record => record.Line))));
-        return new Sampled(kafka.Pipeline, name, [.. new RecordedLines(name).Read(lines)]);
+        using var admin = new TopicAdmin(kafka.Kafka);
+        return new Sampled(kafka.Pipeline, name, [.. new RecordedLines(name).Read(lines)])
+        {
+            PartitionCount = await admin.GetPartitionCountAsync(name).ConfigureAwait(false),
+        };
     }
 
     /// <summary>The records to analyze.</summary>
@@ -250,5 +257,7 @@ internal sealed class SuggestCommand
         public FoundSessions? Sessions { get; init; }
 
         public LogReading? Log { get; init; }
+
+        public int? PartitionCount { get; init; }
     }
 }

@@ -174,6 +174,22 @@ public sealed class RecordsCommandTests : IClassFixture<BrokerFixture>, IDisposa
     }
 
     [Fact]
+    public async Task Suggest_names_the_shard_count_for_a_topic_that_can_be_keyed()
+    {
+        var keyed = fixture.NewTopic(3);
+        using (var producer = new PartitionProducer(fixture.Options))
+        {
+            var partition = new TopicPartition(keyed, Analytics.Actors.Core.Records.Binary.Murmur2.Partition("S1"u8, 3));
+            producer.Send(partition, "S1"u8.ToArray(), """{"stationId":"S1","kw":1}"""u8.ToArray(), [], StartMs, _ => { });
+            producer.Flush(Waiting.Timeout).ShouldBeTrue();
+        }
+
+        var run = await RunAsync("config", "suggest", keyed, "--write", Path.Combine(folder.FullName, "new.json"));
+
+        run.Lines.Count(line => line.Contains("That needs \"shards\": 3 ", StringComparison.Ordinal)).ShouldBe(1, run.Output + run.Error);
+    }
+
+    [Fact]
     public async Task An_empty_topic_an_unknown_topic_and_invalid_options_are_reported()
     {
         var run = await RunAsync("records", fixture.NewTopic(3));
