@@ -40,6 +40,29 @@ public sealed class Uc2Statistics : SynchronousModule
     }
 }
 
+/// <summary>The first module of the main job. It returns the mean of a station's window.</summary>
+public sealed class WindowMean : SynchronousModule
+{
+    public override string Name => ListWorkload.Mean;
+
+    public override ModuleResult Call(ModuleInput input, CancellationToken cancellation)
+    {
+        if (!input.TryGetSeries("kw", out var kw)) return ModuleResult.Nothing;
+        var sum = 0.0;
+        foreach (var value in kw.Values.Span) sum += value;
+        return ModuleResult.Write(writer => writer.WriteNumber("mean", sum / kw.Values.Length));
+    }
+}
+
+/// <summary>The second module of the main job. It depends on <see cref="WindowMean"/>.</summary>
+public sealed class MeanFee : SynchronousModule
+{
+    public override string Name => ListWorkload.Fee;
+
+    public override ModuleResult Call(ModuleInput input, CancellationToken cancellation) =>
+        ModuleResult.Write(writer => writer.WriteNumber("fee", input.GetElement("mean").GetDouble() * ListWorkload.Price));
+}
+
 /// <summary>The ShuffleBench consumer. Its state is the last record that it received, and every tenth match requests an output.</summary>
 internal sealed class ShuffleConsumer : SynchronousModule
 {

@@ -38,7 +38,9 @@ public class KafkaStreamsBenchTests
         (await bench.ExitAsync(TimeSpan.FromMinutes(8))).ShouldBe(0, bench.State());
 
         var figures = JsonNode.Parse(bench.Output)!.AsArray().ToDictionary(figure => (string)figure!["variant"]!, figure => figure!);
-        figures.Count.ShouldBe(10);
+        figures.Count.ShouldBe((4 * 7) + 2);
+        foreach (var name in (string[])["main", "main-python"])
+            ((double)figures[$"{name}, exactly-once: results"]["value"]!).ShouldBe(2 * 2_800);
         foreach (var (name, figure) in figures) ((double)figure["ratio"]!).ShouldBePositive(name);
         ((double)figures["uc2, exactly-once: results"]["value"]!).ShouldBeGreaterThanOrEqualTo(10 * 5);
         ((double)figures["ocpp, exactly-once: results"]["limit"]!).ShouldBe(10 * 12);

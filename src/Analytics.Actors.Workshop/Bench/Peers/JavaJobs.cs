@@ -17,6 +17,8 @@ internal sealed class JavaJobs(IReadOnlyList<string> libraries, string? javaHome
 
     private readonly DirectoryInfo folder = Directory.CreateTempSubdirectory("analytics-bench-");
 
+    public static string SourceFolder => Path.Combine(AppContext.BaseDirectory, "kafka-streams");
+
     private string ClassPath =>
         string.Join(Path.PathSeparator, libraries.Select(library => Path.Combine(library, "*")).Prepend(folder.FullName));
 
@@ -34,7 +36,7 @@ internal sealed class JavaJobs(IReadOnlyList<string> libraries, string? javaHome
 
     public async Task CompileAsync(CancellationToken cancellation)
     {
-        var sources = Directory.GetFiles(Path.Combine(AppContext.BaseDirectory, "kafka-streams"), "*.java");
+        var sources = Directory.GetFiles(SourceFolder, "*.java");
         var start = Tool("javac", ["--release", "17", "-proc:none", "-cp", ClassPath, "-d", folder.FullName, .. sources]);
         try
         {

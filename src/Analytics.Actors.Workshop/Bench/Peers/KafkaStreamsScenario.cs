@@ -1,21 +1,20 @@
+using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
 using static System.FormattableString;
 
 namespace Analytics.Actors.Workshop.Bench.Peers;
 
 /// <summary>
-/// Compares the node with Kafka Streams on the same topic, and with the same delivery guarantee for the results. Kafka Streams is the baseline of
+/// Compares the node with Kafka Streams on the same records, and with the same delivery guarantee for the results. Kafka Streams is the baseline of
 /// every figure.
 /// </summary>
 internal sealed class KafkaStreamsScenario : IBenchScenario
 {
     public const string ScenarioName = "kafka-streams";
 
-    private const int Partitions = 16;
-
     public string Name => ScenarioName;
 
-    public string Description => "UC2 and the hourly energy of OCPP chargers, with Kafka Streams as the baseline.";
+    public string Description => "The main job, UC2 and the hourly energy of OCPP chargers, with Kafka Streams as the baseline.";
 
     public IEnumerable<string> CaseNames => PeerCase.Names;
 
@@ -52,32 +51,42 @@ internal sealed class KafkaStreamsScenario : IBenchScenario
         string name, JavaJobs java, BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
         var job = PeerCase.Create(name, options, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
-        await using var broker = await BenchBroker.StartAsync(options, progress, cancellation, Partitions).ConfigureAwait(false);
-        var title = $"{name}, {(broker.IsExactlyOnce ? "exactly-once" : "at-least-once")}";
-        progress.Report(Invariant($"{title}: producing {job.Records:N0} records for {job.Workload.Stations:N0} stations"));
-        var log = await broker.WriteAsync(job.Workload, job.Records, cancellation).ConfigureAwait(false);
+        var title = $"{name}, {(options.IsExactlyOnce ? "exactly-once" : "at-least-once")}";
+        var brokers = await LocalBrokers.FindAsync(new KafkaClientOptions { BootstrapServers = options.BootstrapServers! }, cancellation).ConfigureAwait(false);
+        progress.Report(Invariant($"{title}: {job.Records:N0} records for {job.Workload.Stations:N0} stations"));
+        if (brokers is null) progress.Report("The CPU time of the brokers is not measured. That needs local brokers of the same user, and the command \"ss\".");
         List<JobUsage> ours = [];
         List<JobUsage> theirs = [];
         for (var number = 1; number <= options.Runs; number++)
         {
-            var run = new PeerRun(job, broker, log.Partitions[0].Topic, number);
-            ours.Add(await run.NodeAsync(options, cancellation).ConfigureAwait(false));
-            Report(number, "node", ours[^1]);
-            theirs.Add(await run.KafkaStreamsAsync(java, progress, cancellation).ConfigureAwait(false));
-            Report(number, "Kafka Streams", theirs[^1]);
+            ours.Add(await MeasureAsync(number, "node", run => run.NodeAsync(options, cancellation)).ConfigureAwait(false));
+            theirs.Add(await MeasureAsync(number, "Kafka Streams", run => run.KafkaStreamsAsync(java, progress, cancellation)).ConfigureAwait(false));
         }
 
-        return
+        List<BenchFigure> figures =
         [
             Figure("CPU time", "s", usage => usage.ProcessorSeconds),
             Figure("CPU time per record", "us/record", usage => usage.ProcessorSeconds * 1e6 / job.Records),
             Figure("throughput", "records/s", usage => job.Records / usage.Seconds),
             Figure("peak memory", "MB", usage => usage.PeakBytes / 1e6),
-            Figure("results", "results", usage => usage.Tally.Results),
+            Figure("results", "results", usage => usage.Results),
         ];
+        if (job.Live is not null) figures.Add(Figure("latency of a live record", "ms", usage => usage.LatencyMs));
+        if (brokers is null) return figures;
+        figures.Add(Figure("CPU time of the brokers", "s", usage => usage.BrokerSeconds));
+        figures.Add(Figure("CPU time including the brokers", "s", usage => usage.ProcessorSeconds + usage.BrokerSeconds));
+        return figures;
 
-        void Report(int number, string program, JobUsage usage) => progress.Report(Invariant(
-            $"{title}, {Runs.Label(number, options)}: {program} used {usage.ProcessorSeconds:0.0} s of CPU time for {usage.Tally.Summary}"));
+        // Each process gets new topics, because a run may append live records.
+        async Task<JobUsage> MeasureAsync(int number, string program, Func<PeerRun, Task<JobUsage>> measure)
+        {
+            await using var broker = await BenchBroker.StartAsync(options, progress, cancellation, job.Partitions).ConfigureAwait(false);
+            var log = await broker.WriteAsync(job.Workload, job.Records, cancellation).ConfigureAwait(false);
+            var usage = await measure(new PeerRun(job, broker, log.Partitions, brokers)).ConfigureAwait(false);
+            progress.Report(Invariant(
+                $"{title}, {Runs.Label(number, options)}: {program} used {usage.ProcessorSeconds:0.0} s of CPU time for {usage.Summary}"));
+            return usage;
+        }
 
         BenchFigure Figure(string label, string unit, Converter<JobUsage, double> read) =>
             Medians.Figure(Name, $"{title}: {label}", ours.ConvertAll(read), unit, theirs.ConvertAll(read));

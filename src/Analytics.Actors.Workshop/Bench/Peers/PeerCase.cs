@@ -7,32 +7,71 @@ namespace Analytics.Actors.Workshop.Bench.Peers;
 
 /// <summary>One job that the node and Kafka Streams both run, and the results that both must produce.</summary>
 /// <param name="MainClass">The Java class of the Kafka Streams job.</param>
-/// <param name="Pipeline">The node's pipeline. It has one module.</param>
-/// <param name="ReadNode">Returns the results in a record of the node's output topic.</param>
-/// <param name="ReadPeer">Returns the result in a record of the output topic of Kafka Streams.</param>
+/// <param name="Pipeline">The node's pipeline.</param>
+/// <param name="ReadNode">Returns the results in a record of one of the node's output topics.</param>
+/// <param name="ReadPeer">Returns the result in a record of an output topic of Kafka Streams.</param>
 internal sealed record PeerCase(
     Workload Workload, long Records, string MainClass, string Pipeline, ExpectedResults Expected,
     Func<JsonNode, IEnumerable<JobResult>> ReadNode, Func<JsonNode, JobResult> ReadPeer)
 {
+    private const int MainStations = 5_000, MainRecords = 10_000, MainWindow = 24, LiveStations = 1_000;
     private const int DefaultStations = 2_500, DefaultMeasurements = 1_800_000, DefaultBlocks = 3;
 
     // Both programs keep 168 hours, and their last result must cover the whole run.
     private const int BlocksMax = 27;
 
-    public static IReadOnlyList<string> Names { get; } = ["uc2", "ocpp"];
+    public static IReadOnlyList<string> Names { get; } = ["main", "main-python", "uc2", "ocpp"];
+
+    /// <summary>The partition count of all topics.</summary>
+    public int Partitions { get; private init; } = 16;
+
+    /// <summary>The folder with the code of the node's modules.</summary>
+    public string CodeFolder { get; private init; } = AppContext.BaseDirectory;
+
+    /// <summary>The record whose latency is measured after the backlog, or null. It causes one result per module.</summary>
+    public WorkloadRecord? Live { get; private init; }
+
+    /// <summary>The names of the node's modules. Each has its own output topic in both programs.</summary>
+    public IEnumerable<string> Modules => JsonNode.Parse(Pipeline)!["modules"]!.AsObject().Select(module => module.Key);
 
     /// <param name="nowMs">The Unix time. All records are older.</param>
-    public static PeerCase Create(string name, BenchOptions options, long nowMs) => name == "uc2"
-        ? Uc2(options.Stations ?? DefaultStations, options.Records, ((nowMs / MinuteMs) - 1) * MinuteMs)
-        : Ocpp(options.Stations ?? DefaultStations, options.Records, ((nowMs / HourMs) - 1) * HourMs);
+    public static PeerCase Create(string name, BenchOptions options, long nowMs) => name switch
+    {
+        "uc2" => Uc2(options.Stations ?? DefaultStations, options.Records, ((nowMs / MinuteMs) - 1) * MinuteMs),
+        "ocpp" => Ocpp(options.Stations ?? DefaultStations, options.Records, ((nowMs / HourMs) - 1) * HourMs),
+        _ => MainJob(options.Stations ?? MainStations, options.Records ?? MainRecords, name == "main-python", nowMs - MinuteMs),
+    };
+
+    private static PeerCase MainJob(int stations, int records, bool isPython, long endMs)
+    {
+        var workload = new ListWorkload(stations, MainWindow, new WorkloadOptions { StartMs = endMs - (records * 1_000L) });
+        var pipeline = BenchPipelines.Edit(workload.Pipeline(keyed: false), root =>
+        {
+            root["modules"]![ListWorkload.Mean]!["code"] = isPython ? "python:main_job:mean" : CodeOf(typeof(WindowMean));
+            root["modules"]![ListWorkload.Fee]!["code"] = isPython ? "python:main_job:fee" : CodeOf(typeof(MeanFee));
+        });
+        var liveSize = Math.Min(LiveStations, stations);
+        JobResult Result(JsonNode upload)
+        {
+            var results = upload["stations"]!.AsArray();
+            var module = results[0]![ListWorkload.Fee] is null ? ListWorkload.Mean : ListWorkload.Fee;
+            var isWhole = results.Count == workload.GroupSize || results.Count == liveSize;
+            return new JobResult($"{module} {upload["batch_id"]}", results.Sum(result => (double)result![module]!), isWhole);
+        }
+
+        var expected = new ExpectedResults(2L * records, workload.SumOfMeans(records) * (1 + ListWorkload.Price), "as means and fees", Tolerance: 1e-9);
+        return new PeerCase(workload, records, "Batches", pipeline, expected, upload => [Result(upload)], Result)
+        {
+            Partitions = 4, CodeFolder = isPython ? JavaJobs.SourceFolder : AppContext.BaseDirectory, Live = workload.ListOf(records, 0, liveSize),
+        };
+    }
 
     // The minute that begins at endMs stays open, so it is not checked.
     private static PeerCase Uc2(int sensors, int? records, long endMs)
     {
         var seconds = Math.Max(1, ((records ?? DefaultMeasurements) / sensors) - 1L);
         var workload = Uc2Workload.EndingAt(endMs, sensors, (seconds + 1) * sensors);
-        // An installed program does not contain the module, so every node loads it from this assembly.
-        var code = $"csharp:{Path.GetFileName(typeof(Uc2Statistics).Assembly.Location)}#{typeof(Uc2Statistics).FullName}";
+        var code = CodeOf(typeof(Uc2Statistics));
         var pipeline = BenchPipelines.Edit(workload.Pipeline(keyed: true), root => root["modules"]![Uc2Workload.Module]!["code"] = code);
         JobResult Result(JsonNode? sensor, long minuteMs, JsonNode? count) =>
             new($"{sensor} {minuteMs}", (double)count!, IsChecked: minuteMs < endMs);
@@ -57,6 +96,9 @@ internal sealed record PeerCase(
             record => record["stations"]!.AsArray().Select(one => Result(one!["station_id"], UnixMs(one["windowTo"]), one["energyKwh"])),
             record => Result(record["station"], ((long)record["hour"]! + 1) * HourMs, record["energyKwh"]));
     }
+
+    // An installed program does not contain the modules, so every node loads them from this assembly.
+    private static string CodeOf(Type module) => $"csharp:{Path.GetFileName(module.Assembly.Location)}#{module.FullName}";
 
     private static long UnixMs(JsonNode? time) =>
         DateTimeOffset.Parse((string)time!, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal).ToUnixTimeMilliseconds();

@@ -8,47 +8,56 @@ using Analytics.Actors.Workshop.Bench.Nodes;
 namespace Analytics.Actors.Workshop.Bench.Peers;
 
 /// <summary>
-/// One run of the node and one of Kafka Streams, each in a new process with empty state. The same rule ends both measurements: the
-/// committed records of the program's output topic account for the whole input.
+/// One run of the node or of Kafka Streams, in a new process with empty state. The same rule ends both measurements: the committed records of the
+/// program's output topics account for the whole input.
 /// </summary>
-/// <param name="input">The name of the input topic on the brokers.</param>
-internal sealed class PeerRun(PeerCase job, BenchBroker broker, string input, int number)
+/// <param name="input">The partitions of the input topic on the brokers.</param>
+/// <param name="brokers">Null if the CPU time of the brokers cannot be read.</param>
+internal sealed class PeerRun(PeerCase job, BenchBroker broker, IReadOnlyList<TopicPartition> input, LocalBrokers? brokers)
 {
+    private const int Shards = 16, WarmUpRecords = 2, LiveRecords = 10;
+
     private static readonly TimeSpan SilenceLimit = TimeSpan.FromMinutes(2), PollInterval = TimeSpan.FromMilliseconds(200);
+
+    // The internal topics of all Java jobs.
+    private static readonly string[] InternalTopics = ["state-changelog", "batches-changelog", "events-repartition", "outcomes-repartition"];
+
+    private readonly List<TopicPartition> outputs = [];
+    private readonly Stopwatch time = new();
+    private double brokerSecondsBefore;
 
     public async Task<JobUsage> NodeAsync(BenchOptions options, CancellationToken cancellation)
     {
         await using var database = await BenchDatabase.CreateAsync(options.PostgreSqlUrl, cancellation).ConfigureAwait(false);
-        var output = await broker.AddTopicAsync($"node-results-{number}", cancellation).ConfigureAwait(false);
-        var pipeline = BenchPipelines.Edit(
-            broker.Translate(job.Pipeline), root => root["modules"]!.AsObject().Single().Value!["output"] = output[0].Topic);
-        var group = $"{broker.GroupPrefix}-node-{number}";
+        await AddOutputsAsync(cancellation).ConfigureAwait(false);
+        var group = $"{broker.GroupPrefix}-node";
         await broker.AddGroupAsync(group, () => Task.CompletedTask, cancellation).ConfigureAwait(false);
-        var files = new NodeFiles(broker.Kafka, group, broker.Partitions, pipeline)
+        var files = new NodeFiles(broker.Kafka, group, Shards, broker.Translate(job.Pipeline))
         {
-            CodeFolder = AppContext.BaseDirectory, IsExactlyOnce = broker.IsExactlyOnce,
+            CodeFolder = job.CodeFolder, IsExactlyOnce = broker.IsExactlyOnce,
         };
         await using var node = new DefaultNode();
-        var time = Stopwatch.StartNew();
+        Begin();
         await node.StartAsync(files, database.StoreSettings, options.Program, cancellation).ConfigureAwait(false);
-        return Measure("the node", node.Process, time, output, job.ReadNode, cancellation);
+        return await MeasureAsync("the node", node.Process, job.ReadNode, cancellation).ConfigureAwait(false);
     }
 
     public async Task<JobUsage> KafkaStreamsAsync(JavaJobs java, IBenchProgress progress, CancellationToken cancellation)
     {
-        var output = await broker.AddTopicAsync($"streams-results-{number}", cancellation).ConfigureAwait(false);
-        var id = $"{broker.GroupPrefix}-streams-{number}";
+        await AddOutputsAsync(cancellation).ConfigureAwait(false);
+        var id = $"{broker.GroupPrefix}-streams";
         try
         {
             var guarantee = broker.IsExactlyOnce ? "exactly_once_v2" : "at_least_once";
-            var time = Stopwatch.StartNew();
-            await using var process = java.Start(job.MainClass, broker.Kafka.BootstrapServers, id, input, output[0].Topic, guarantee);
-            return Measure("Kafka Streams", process, time, output, record => [job.ReadPeer(record)], cancellation);
+            var topics = string.Join(',', outputs.Select(partition => partition.Topic).Distinct());
+            Begin();
+            await using var process = java.Start(job.MainClass, broker.Kafka.BootstrapServers, id, input[0].Topic, topics, guarantee);
+            return await MeasureAsync("Kafka Streams", process, record => [job.ReadPeer(record)], cancellation).ConfigureAwait(false);
         }
         finally
         {
             if (await DeleteStateAsync(id).ConfigureAwait(false) is { } reason)
-                progress.Report($"The group {id} or its changelog topic may not have been deleted. Cause: {reason}");
+                progress.Report($"The group {id} or its internal topics may not have been deleted. Cause: {reason}");
         }
     }
 
@@ -58,8 +67,7 @@ internal sealed class PeerRun(PeerCase job, BenchBroker broker, string input, in
         using var admin = new TopicAdmin(broker.Kafka);
         try
         {
-            // Both jobs name their store "state".
-            await admin.DeleteTopicsAsync([$"{id}-state-changelog"], CancellationToken.None).ConfigureAwait(false);
+            await admin.DeleteTopicsAsync([.. InternalTopics.Select(name => $"{id}-{name}")], CancellationToken.None).ConfigureAwait(false);
             return await admin.DeleteGroupsAsync([id]).ConfigureAwait(false);
         }
         catch (Exception failed) when (failed is TopicException or BrokerUnavailableException)
@@ -68,36 +76,73 @@ internal sealed class PeerRun(PeerCase job, BenchBroker broker, string input, in
         }
     }
 
-    private JobUsage Measure(
-        string program, BenchProcess process, Stopwatch time, IReadOnlyList<TopicPartition> output,
-        Func<JsonNode, IEnumerable<JobResult>> read, CancellationToken cancellation)
+    private async Task AddOutputsAsync(CancellationToken cancellation)
+    {
+        foreach (var module in job.Modules) outputs.AddRange(await broker.AddOutputAsync(module, cancellation).ConfigureAwait(false));
+    }
+
+    private void Begin()
+    {
+        brokerSecondsBefore = brokers?.ProcessorSeconds() ?? 0;
+        time.Start();
+    }
+
+    private async Task<JobUsage> MeasureAsync(
+        string program, BenchProcess process, Func<JsonNode, IEnumerable<JobResult>> read, CancellationToken cancellation)
     {
         using var consumer = broker.Raw.NewConsumer();
-        consumer.Assign(output.Select(partition => new Confluent.Kafka.TopicPartitionOffset(partition.ToClient(), 0)));
+        consumer.Assign(outputs.Select(partition => new Confluent.Kafka.TopicPartitionOffset(partition.ToClient(), 0)));
         var tally = new ResultTally(job.Expected);
-        var silence = Stopwatch.StartNew();
-        while (!tally.IsComplete)
-        {
-            cancellation.ThrowIfCancellationRequested();
-            if (consumer.Consume(PollInterval) is { } record)
-            {
-                foreach (var result in read(JsonNode.Parse(record.Message.Value)!)) tally.Add(result);
-                silence.Restart();
-                continue;
-            }
+        ReadUntil(() => tally.IsComplete);
+        var usage = new JobUsage(
+            time.Elapsed.TotalSeconds, process.ProcessorSeconds() + process.ChildProcessorSeconds(), (brokers?.ProcessorSeconds() ?? 0) - brokerSecondsBefore,
+            process.PeakResidentBytes() + process.ChildResidentBytes(), tally.Results, tally.Summary);
+        if (job.Live is not { } live) return usage;
 
-            process.ThrowIfExited();
-            if (silence.Elapsed <= SilenceLimit) continue;
-            var problem = tally.Results == 0
-                ? $"No result of {program} arrived within 2 minutes. With one broker, check that the replication factors of the offsets "
-                    + "topic and the transaction log are 1"
-                : $"The output of {program} does not match the input: it has {tally.Summary}";
-            throw new BenchFailedException($"{problem}. Last output: {process.LastLine}");
+        using var feed = new BenchFeed(broker.Kafka, ("linger.ms", "0"));
+        var modules = job.Modules.Count();
+        List<double> latenciesMs = [];
+        for (var number = -WarmUpRecords; number < LiveRecords; number++)
+        {
+            // The pauses differ, so that the records arrive at all phases of a commit interval of one second.
+            await Task.Delay(TimeSpan.FromSeconds((Math.Abs(number) + 1.0) / LiveRecords), cancellation).ConfigureAwait(false);
+            var due = tally.Keys + modules;
+            var sent = Stopwatch.GetTimestamp();
+            feed.Send(input[broker.PartitionOf(live.Key)], live.Key, live.Value);
+            ReadUntil(() => tally.Keys == due);
+            if (number >= 0) latenciesMs.Add(Stopwatch.GetElapsedTime(sent).TotalMilliseconds);
         }
 
-        return new JobUsage(time.Elapsed.TotalSeconds, process.ProcessorSeconds(), process.PeakResidentBytes(), tally);
+        return usage with { LatencyMs = Medians.Of(latenciesMs) };
+
+        void ReadUntil(Func<bool> isDone)
+        {
+            for (var silence = Stopwatch.StartNew(); !isDone();)
+            {
+                cancellation.ThrowIfCancellationRequested();
+                if (consumer.Consume(PollInterval) is { } record)
+                {
+                    foreach (var result in read(JsonNode.Parse(record.Message.Value)!)) tally.Add(result);
+                    silence.Restart();
+                    continue;
+                }
+
+                process.ThrowIfExited();
+                if (silence.Elapsed > SilenceLimit) throw new BenchFailedException($"{DescribeSilence(program, tally)}. Last output: {process.LastLine}");
+            }
+        }
     }
+
+    private static string DescribeSilence(string program, ResultTally tally) => tally.Results == 0
+        ? $"No result of {program} arrived within 2 minutes. With one broker, check that the replication factors of the offsets "
+            + "topic and the transaction log are 1"
+        : $"The output of {program} does not match the input: it has {tally.Summary}";
 }
 
-/// <summary>What a program has used from the start of its process to its last result.</summary>
-internal sealed record JobUsage(double Seconds, double ProcessorSeconds, long PeakBytes, ResultTally Tally);
+/// <summary>What a program and its child processes have used, from its start to the last result of the backlog.</summary>
+/// <param name="BrokerSeconds">The CPU time of the brokers in that period, or 0 if it cannot be read.</param>
+internal sealed record JobUsage(double Seconds, double ProcessorSeconds, double BrokerSeconds, long PeakBytes, long Results, string Summary)
+{
+    /// <summary>The median time from producing a live record to reading its last result.</summary>
+    public double LatencyMs { get; init; }
+}

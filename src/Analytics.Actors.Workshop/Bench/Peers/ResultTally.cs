@@ -11,10 +11,13 @@ internal sealed class ResultTally(ExpectedResults expected)
     /// <summary>The number of all results, including replaced and unchecked ones.</summary>
     public long Results { get; private set; }
 
-    public bool IsComplete => latest.Count == expected.Keys && Math.Abs(total - expected.Total) <= expected.Total * expected.Tolerance;
+    /// <summary>The number of keys that have a checked result.</summary>
+    public int Keys => latest.Count;
+
+    public bool IsComplete => Keys == expected.Keys && Math.Abs(total - expected.Total) <= expected.Total * expected.Tolerance;
 
     public string Summary => Invariant(
-        $"{total:#,0.###} of {expected.Total:#,0.###} {expected.Unit} in {latest.Count:N0} of {expected.Keys:N0} final results");
+        $"{total:#,0.###} of {expected.Total:#,0.###} {expected.Unit} in {Keys:N0} of {expected.Keys:N0} final results");
 
     public void Add(JobResult result)
     {

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Analytics.Actors.Tests.Tool.Cli;
 using Analytics.Actors.Workshop.Bench;
 using Analytics.Actors.Workshop.Bench.Peers;
@@ -15,8 +16,8 @@ public sealed class KafkaStreamsScenarioTests : IDisposable
 
     [Theory]
     [InlineData("Start Apache Kafka, and pass --bootstrap HOST:PORT.")]
-    [InlineData("--cases: unknown case \"small\". Available cases: uc2, ocpp.", "--cases", "uc2,small")]
-    [InlineData("unknown case \"huge\". Available cases: small, large, week, uc2, ocpp.", "fleet", "--cases", "uc2,small,huge")]
+    [InlineData("--cases: unknown case \"small\". Available cases: main, main-python, uc2, ocpp.", "--cases", "uc2,small")]
+    [InlineData("unknown case \"huge\". Available cases: small, large, week, main, main-python, uc2, ocpp.", "fleet", "--cases", "uc2,small,huge")]
     [InlineData("needs --kafka-libs FOLDER. Download Apache Kafka", "--bootstrap", "127.0.0.1:1")]
     [InlineData("--kafka-libs absent: The folder does not exist.", "--bootstrap", "127.0.0.1:1", "--kafka-libs", "absent")]
     public async Task A_missing_requirement_is_refused(string message, params string[] arguments)
@@ -57,6 +58,25 @@ public sealed class KafkaStreamsScenarioTests : IDisposable
         job.Records.ShouldBe(produced);
         job.Expected.Total.ShouldBe(total, 1e-9);
         job.Workload.At(produced - 1).TimestampMs.ShouldBeLessThan(NowMs);
+    }
+
+    [Theory]
+    [InlineData(7, 30)]
+    [InlineData(250, 7)]
+    [InlineData(300, 100)]
+    public void The_expected_sum_of_the_main_job_equals_that_of_real_windows(int stations, int records)
+    {
+        var job = PeerCase.Create("main", new BenchOptions { Stations = stations, Records = records }, NowMs);
+        Dictionary<string, List<double>> values = [];
+        var sum = 0.0;
+        foreach (var item in Enumerable.Range(0, records).SelectMany(number => JsonNode.Parse(job.Workload.At(number).Value)!.AsArray()))
+        {
+            var station = $"{item!["stationId"]}";
+            values[station] = [.. values.GetValueOrDefault(station, []), (double)item["kw"]!];
+            sum += values[station].TakeLast(24).Sum() / 24;
+        }
+
+        job.Expected.Total.ShouldBe(1.3 * sum, 1e-6);
     }
 
     [Theory]
