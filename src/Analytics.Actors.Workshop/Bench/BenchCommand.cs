@@ -55,7 +55,7 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
         };
         var cases = new Option<string>("--cases")
         {
-            Description = $"Comma-separated cases of \"counts\" (week, quarter), \"fleet\" ({FleetCase.Names}), \"kafka-streams\" "
+            Description = $"Comma-separated cases of \"counts\" (main, week, quarter), \"fleet\" ({FleetCase.Names}), \"kafka-streams\" "
                 + $"({string.Join(", ", PeerCase.Names)}) or \"scale-out\" ({ScaleOutCase.Names}). [default: all]",
             HelpName = "LIST",
         };

@@ -3,23 +3,36 @@ using Analytics.Actors.Workshop.Bench.InProcess;
 namespace Analytics.Actors.Workshop.Bench.Counts;
 
 /// <summary>
-/// Counts the work of the shipped OCPP pipeline on virtual time. The counts do not depend on the machine or its load, so they can show a small change.
+/// Counts the work of the main job and of the shipped OCPP pipeline on virtual time. The counts do not depend on the machine or its load, so they can show a
+/// small change.
 /// </summary>
 internal sealed class CountsScenario : InProcessScenario
 {
-    private const int Hour = 3_600, MeasuredSeconds = 6 * Hour;
+    private const int Hour = 3_600, MeasuredSeconds = 6 * Hour, MeasuredValues = 100;
+    private const string MainCase = "main";
 
+    private static readonly int[] Windows = [24, 168];
     private static readonly (string Name, int Days)[] Ages = [("week", 7), ("quarter", 90)];
 
     public override string Name => "counts";
 
-    public override string Description => "Bytes allocated, bytes checkpointed and timer checks per OCPP frame, on virtual time.";
+    public override string Description => "Bytes allocated and checkpointed per station event of the main job and per OCPP frame, on virtual time.";
 
-    public override IEnumerable<string> CaseNames => Ages.Select(age => age.Name);
+    public override IEnumerable<string> CaseNames => Ages.Select(age => age.Name).Prepend(MainCase);
 
     protected override IReadOnlyList<BenchFigure> Run(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
         List<BenchFigure> figures = [];
+        foreach (var window in options.Selects(MainCase) ? Windows : [])
+        {
+            progress.Report($"{Name}: {MainCase}, window {window}");
+            var lists = new CountedLists(options.Stations ?? 1_000, window);
+            lists.Run(window);
+            var (allocated, checkpointed) = lists.Run(MeasuredValues);
+            Add($"{MainCase}, window {window}, allocated", allocated, "bytes/event");
+            Add($"{MainCase}, window {window}, checkpointed", checkpointed, "bytes/event");
+        }
+
         foreach (var (age, days) in Ages.Where(age => options.Selects(age.Name)))
         {
             progress.Report($"{Name}: {age}");

@@ -125,16 +125,17 @@ internal sealed class CoreDriver : IAsyncDisposable
     {
         unsettled = 0;
         if (Core.NextDueMs <= nowMs) Core.Handle(time, nowMs, effects);
+        // A response may let a shard read on without causing an effect itself.
         do
         {
+            executing.Clear();
             Core.Settle(nowMs, effects);
             Core.TakeEvents(events);
             events.Clear();
             (effects, executing) = (executing, effects);
             foreach (var effect in executing) Execute(effect, nowMs);
-            executing.Clear();
         }
-        while (effects.Count > 0);
+        while (executing.Count > 0);
     }
 
     public ValueTask DisposeAsync() => store?.DisposeAsync() ?? ValueTask.CompletedTask;

@@ -5,18 +5,22 @@ using Analytics.Actors.Workshop.Bench;
 
 namespace Analytics.Actors.Tests.Workshop.Bench;
 
-/// <summary>Guards the work per frame of the shipped OCPP pipeline. After a deliberate change, record the figures that the failure prints.</summary>
+/// <summary>Guards the work of the main job and of the shipped OCPP pipeline. After a deliberate change, record the figures that the failure prints.</summary>
 [Trait("Tier", "Gate")]
 public sealed class FleetCostTests
 {
     private static readonly Dictionary<string, double> Recorded = new()
     {
+        ["main, window 24, allocated"] = 2_604,
+        ["main, window 24, checkpointed"] = 228,
+        ["main, window 168, allocated"] = 2_588,
+        ["main, window 168, checkpointed"] = 1_408,
         ["week, live, allocated"] = 27_786,
         ["week, live, checkpointed"] = 9_199,
         ["week, live, timers"] = 0.147,
         ["week, live, written to entity"] = 25_722,
-        ["week, backlog, allocated"] = 51_857,
-        ["week, backlog, checkpointed"] = 39_781,
+        ["week, backlog, allocated"] = 15_524,
+        ["week, backlog, checkpointed"] = 4_919,
         ["week, backlog, timers"] = 0.024,
     };
 
@@ -24,7 +28,7 @@ public sealed class FleetCostTests
     public async Task No_count_is_more_than_5_percent_above_its_recorded_figure()
     {
         // Optimized code allocates less, and other tests would share the pools. A process of its own, without tiers, always gives the same counts.
-        var start = SelfLauncher.Of(typeof(BenchScenarios).Assembly, ["bench", "counts", "--cases", "week", "--json"]);
+        var start = SelfLauncher.Of(typeof(BenchScenarios).Assembly, ["bench", "counts", "--cases", "main,week", "--json"]);
         start.Environment["DOTNET_TieredCompilation"] = "0";
         start.Environment["DOTNET_ReadyToRun"] = "0";
         using var bench = Process.Start(start)!;
