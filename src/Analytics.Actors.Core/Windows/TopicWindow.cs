@@ -29,7 +29,7 @@ internal abstract class TopicWindow : INamed
     /// <summary>True if <see cref="Shape"/> has been computed for the current version.</summary>
     private protected bool HasCachedShape => shapedKnown;
 
-    /// <summary>True if building the shape again costs less than keeping it, which lets it survive garbage collections in every station.</summary>
+    /// <summary>True if the shape is not cached. A cached shape survives garbage collections, which costs more than rebuilding a small shape.</summary>
     private protected virtual bool IsShapeCheap => false;
 
     /// <summary>True if the window has changed since it was last checkpointed.</summary>

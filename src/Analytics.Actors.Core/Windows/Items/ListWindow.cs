@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Json;
@@ -11,28 +12,31 @@ namespace Analytics.Actors.Core.Windows.Items;
 
 /// <summary>
 /// A window of several entries in mode <c>append</c> with the shape <c>fields</c>. It follows the rules of <see cref="AppendWindow"/> and has the same
-/// stored state, but the cost of an event does not depend on its length. An entry is parsed once, for the first input that contains it.
+/// stored state, but appending an entry has a constant cost. An entry is parsed once, for the first input that contains it. A late entry copies the window.
 /// </summary>
 internal sealed class ListWindow(WindowContext context) : TopicWindow(context)
 {
     private EntryLog log;
 
-    // The columns hold the first entries of the log, which have this size.
+    // The columns hold the entries in the first parsedBytes bytes of the log.
     private ListColumns? columns;
     private int parsedBytes;
 
-    private long lastMs;
+    // oldestMs is only a lower bound, because dropping an entry does not raise it.
+    private long lastMs, oldestMs, newestMs;
 
     // The times ascend after this many of the oldest entries.
     private int unorderedCount;
 
     public override bool IsEmpty => log.Count == 0;
 
-    public override long? NewestTimeMs => IsEmpty ? null : unorderedCount == 0 ? lastMs : TimeRange().NewestMs;
+    public override long? NewestTimeMs => IsEmpty ? null : newestMs;
 
-    public override long SizeBytes => log.Bytes.Length;
+    public override long SizeBytes => log.Bytes.Length + (columns?.SizeBytes ?? 0);
 
-    private protected override bool IsShapeCheap => columns is not null && Plan.Fields.Length is > 0 and <= 4 && Topic.ShapeField is null;
+    // All stations share the shape of a global window, and its stored form.
+    private protected override bool IsShapeCheap =>
+        columns is not null && Plan.Fields.Length is > 0 and <= 4 && Topic is { ShapeField: null, Scope: TopicScope.Station };
 
     public override WindowChange Apply(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs)
     {
@@ -67,7 +71,8 @@ internal sealed class ListWindow(WindowContext context) : TopicWindow(context)
         if (Topic.TtlMs is not { } ttl) return false;
         var (sinceMs, before) = (nowMs - ttl, log.Count);
         while (!IsEmpty && FirstMs() < sinceMs) DropFirst();
-        if (unorderedCount > 0 && TimeRange().OldestMs < sinceMs)
+        if (unorderedCount > 0 && oldestMs < sinceMs) FindTimeRange();
+        if (unorderedCount > 0 && oldestMs < sinceMs)
         {
             var all = log;
             (log, columns, unorderedCount) = (default, null, 0);
@@ -103,7 +108,7 @@ internal sealed class ListWindow(WindowContext context) : TopicWindow(context)
     protected override InputFragment? ShapeCore()
     {
         var offset = 0;
-        // The fields of a single entry are no lists, and refer to its bytes.
+        // The fields of a single entry are not lists, and refer to its bytes.
         if (log.Count == 1 && !Topic.Pad) return FieldsShape.ShapeOne(Plan, log.Read(ref offset).Item.ToArray())?.NestUnder(Topic.ShapeField);
 
         // An exception must discard the columns.
@@ -128,6 +133,7 @@ internal sealed class ListWindow(WindowContext context) : TopicWindow(context)
     {
         if (log.Count == Topic.Window) DropFirst();
         if (timeMs < lastMs) unorderedCount = log.Count;
+        (oldestMs, newestMs) = IsEmpty ? (timeMs, timeMs) : (Math.Min(oldestMs, timeMs), Math.Max(newestMs, timeMs));
         log.Insert(log.Bytes.Length, timeMs, item);
         lastMs = timeMs;
     }
@@ -152,15 +158,18 @@ internal sealed class ListWindow(WindowContext context) : TopicWindow(context)
         parsedBytes = Math.Min(parsedBytes, placeOffset);
         if (place < unorderedCount) unorderedCount++;
         log.Insert(placeOffset, timeMs, item);
+        oldestMs = Math.Min(oldestMs, timeMs);
         if (log.Count > Topic.Window) DropFirst();
         return true;
     }
 
     private void DropFirst()
     {
+        var mayBeNewest = unorderedCount > 0 && FirstMs() == newestMs;
         parsedBytes = Math.Max(0, parsedBytes - log.DropFirst());
         if (columns?.Count > 0) columns.DropFirst();
         if (unorderedCount > 0) unorderedCount--;
+        if (mayBeNewest) FindTimeRange();
     }
 
     private long FirstMs()
@@ -169,16 +178,14 @@ internal sealed class ListWindow(WindowContext context) : TopicWindow(context)
         return log.Read(ref offset).TimeMs;
     }
 
-    // The entries after the first of the ascending ones lie between that entry and the last one.
-    private (long OldestMs, long NewestMs) TimeRange()
+    // The entries from the index unorderedCount are sorted, so only the first and the last of them matter.
+    private void FindTimeRange()
     {
-        var (oldestMs, newestMs) = (lastMs, lastMs);
+        (oldestMs, newestMs) = (lastMs, lastMs);
         for (int index = 0, offset = 0; index <= unorderedCount; index++)
         {
             var timeMs = log.Read(ref offset).TimeMs;
             (oldestMs, newestMs) = (Math.Min(oldestMs, timeMs), Math.Max(newestMs, timeMs));
         }
-
-        return (oldestMs, newestMs);
     }
 }

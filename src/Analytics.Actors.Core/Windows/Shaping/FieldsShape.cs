@@ -25,7 +25,7 @@ internal static class FieldsShape
         return columns.ToFragment();
     }
 
-    /// <summary>Returns the selected fields of one entry, which are no lists.</summary>
+    /// <summary>Returns the selected fields of one entry, which are not lists.</summary>
     public static JsonFragment? ShapeOne(WindowPlan plan, ReadOnlyMemory<byte> item)
     {
         if (plan.Fields.Length == 0) return ShapeFlat(plan, item);

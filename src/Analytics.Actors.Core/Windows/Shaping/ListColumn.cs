@@ -13,6 +13,9 @@ internal struct ListColumn(string name)
     // The width of a value that is a number or null, and of a value that has no numeric form.
     private const int Scalar = 0, NotNumeric = -1;
 
+    // A shared padding stays in memory, so a column with few values has none.
+    private const int SharedPaddingPerValueMax = 16;
+
     private const double ExactIntegerMax = 9_007_199_254_740_991;
 
     private SlidingBuffer<byte> text;
@@ -32,6 +35,8 @@ internal struct ListColumn(string name)
     /// <summary>False if no entry has the field.</summary>
     public readonly bool IsPresent => presentEnd > 0;
 
+    public readonly long SizeBytes => text.Span.Length + ((long)sizeof(double) * numbers.Span.Length);
+
     private readonly int Stride => Math.Max(width, 1);
 
     /// <summary>Returns the current values. Later changes of the column do not affect them.</summary>
@@ -39,8 +44,8 @@ internal struct ListColumn(string name)
     public ListValues Snapshot(int padding, FillStrategy fill)
     {
         if (numericCount < count) return new ListValues(text.Memory, default, width);
-        // While a window fills, its inputs can share a constant padding too, unless that would multiply its memory.
-        var isPadded = padding > 0 && padding <= 16 * count && !hasDropped && width == Scalar && fill is FillStrategy.Zero or FillStrategy.Missing;
+        var isConstant = width == Scalar && fill is FillStrategy.Zero or FillStrategy.Missing;
+        var isPadded = isConstant && !hasDropped && padding > 0 && padding <= SharedPaddingPerValueMax * count;
         return new ListValues(text.Memory, isPadded ? numbers.Padded(padding, fill == FillStrategy.Zero ? 0 : double.NaN) : numbers.Memory, width);
     }
 
@@ -73,7 +78,7 @@ internal struct ListColumn(string name)
         presentEnd = Math.Max(presentEnd - 1, 0);
     }
 
-    /// <summary>Drops the newest value. The caller must add it again before it takes a snapshot, unless it drops all older values.</summary>
+    /// <summary>Drops the newest value. Before the next snapshot, the caller must add that value again or drop all older values.</summary>
     public void DropLast()
     {
         text.DropLast(text.Span.Length - 1 - text.Span[..^1].LastIndexOf(Terminator));
@@ -86,7 +91,7 @@ internal struct ListColumn(string name)
         presentEnd = Math.Min(presentEnd, --count);
     }
 
-    // NumPy arrays treat large integers and -0 differently than C# modules do, so their readers parse the text.
+    // NumPy arrays treat large integers and -0 differently than C# modules do, so both get these numbers from the text.
     private static bool TryRead(ReadOnlySpan<byte> value, out double number)
     {
         number = double.NaN;

@@ -6,8 +6,8 @@ using Analytics.Actors.Core.Windows.Values;
 namespace Analytics.Actors.Core.Windows.Shaping;
 
 /// <summary>
-/// Builds the shape <c>fields</c> of several entries, which has one list per field. A window adds and drops single entries, so the cost of a change does
-/// not depend on the number of entries.
+/// Builds the shape <c>fields</c> of several entries, which has one list per field. A window adds and drops single entries. The cost of a shape
+/// depends on the number of entries only if the topic selects no fields, and the entries list different fields.
 /// </summary>
 internal sealed class ListColumns(WindowPlan plan)
 {
@@ -21,6 +21,8 @@ internal sealed class ListColumns(WindowPlan plan)
 
     /// <summary>The number of entries.</summary>
     public int Count { get; private set; }
+
+    public long SizeBytes => columns.Sum(static column => column.SizeBytes) + ((long)sizeof(long) * (times.Span.Length + names.Span.Length));
 
     private bool HasTimes => plan.Topic.Fill == FillStrategy.Linear;
 

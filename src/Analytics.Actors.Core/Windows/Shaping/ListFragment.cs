@@ -11,6 +11,9 @@ namespace Analytics.Actors.Core.Windows.Shaping;
 /// <param name="times">The times of the entries, if the topic's fill needs them.</param>
 internal sealed class ListFragment(TopicConfiguration topic, string[] names, ListValues[] lists, int count, ReadOnlyMemory<long> times) : InputFragment
 {
+    // Module threads may serialize a field at the same time. They get equal arrays, so any of them may be kept.
+    private byte[]?[]? serialized;
+
     public override IReadOnlyList<string> Names => names;
 
     internal override int? FilledPeriods => topic.Pad ? Padding : null;
@@ -32,21 +35,24 @@ internal sealed class ListFragment(TopicConfiguration topic, string[] names, Lis
 
     public override ReadOnlyMemory<byte> GetJson(string name)
     {
+        if (Array.IndexOf(names, name) is not (>= 0 and var index)) return default;
+        if ((serialized ??= new byte[names.Length][])[index] is { } known) return known;
         using var json = new PooledBuffer();
-        WriteJson(name, json);
-        return json.ToArray();
+        if (HasGaps(index)) WriteFilled(lists[index].Text, json);
+        else WriteJson(name, json);
+        return serialized[index] = json.ToArray();
     }
 
     public override void WriteJson(string name, IBufferWriter<byte> destination)
     {
         if (Array.IndexOf(names, name) is not (>= 0 and var index)) return;
-        var text = lists[index].Text.Span;
-        if (FillsFromNeighbors && text.IndexOf("null\0"u8) >= 0)
+        if (HasGaps(index))
         {
-            WriteFilled(lists[index].Text, destination);
+            destination.Write(GetJson(name).Span);
             return;
         }
 
+        var text = lists[index].Text.Span;
         var padding = PaddingOf(lists[index]);
         var length = checked(1 + (Padding * (padding.Length + 1)) + text.Length);
         var json = destination.GetSpan(length)[..length];
@@ -71,10 +77,10 @@ internal sealed class ListFragment(TopicConfiguration topic, string[] names, Lis
     {
         var (_, numbers, rowLength) = Array.IndexOf(names, name) is >= 0 and var index ? lists[index] : default;
         (series, hasRows) = (default, rowLength > 0);
-        // Zeros or nulls among lists are no series.
+        // A list that mixes rows with scalar padding is not a series.
         if (numbers.IsEmpty || (hasRows && Padding > 0 && !FillsFromNeighbors)) return false;
         var columns = Math.Max(rowLength, 1);
-        var hasGaps = FillsFromNeighbors && !hasRows && HasGap(numbers.Span);
+        var hasGaps = FillsFromNeighbors && !hasRows && HasNaN(numbers.Span);
         if (numbers.Length < (count + Padding) * columns || hasGaps)
         {
             var all = new double[checked((count + Padding) * columns)];
@@ -91,17 +97,19 @@ internal sealed class ListFragment(TopicConfiguration topic, string[] names, Lis
         return true;
     }
 
-    private static bool HasGap(ReadOnlySpan<double> numbers)
+    private static bool HasNaN(ReadOnlySpan<double> numbers)
     {
         foreach (var number in numbers)
             if (double.IsNaN(number)) return true;
         return false;
     }
 
+    private bool HasGaps(int index) => FillsFromNeighbors && lists[index].Text.Span.IndexOf("null\0"u8) >= 0;
+
     private ReadOnlySpan<byte> PaddingOf(in ListValues list) =>
         FillsFromNeighbors ? list.Text.Span[..list.Text.Span.IndexOf(ListColumn.Terminator)] : topic.Fill == FillStrategy.Zero ? JsonText.Zero : JsonText.Null;
 
-    private void WriteFilled(ReadOnlyMemory<byte> text, IBufferWriter<byte> destination)
+    private void WriteFilled(ReadOnlyMemory<byte> text, PooledBuffer destination)
     {
         var values = new ReadOnlyMemory<byte>[count];
         foreach (ref var value in values.AsSpan())

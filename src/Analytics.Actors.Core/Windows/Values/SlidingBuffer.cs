@@ -19,7 +19,7 @@ internal struct SlidingBuffer<T>
         return array.AsSpan(end - count, count);
     }
 
-    /// <summary>Returns the elements after copies of a value. The value must always be the same, and no first element may have been dropped.</summary>
+    /// <summary>Returns the elements, preceded by copies of a value. The value must always be the same, and no first element may have been dropped.</summary>
     public ReadOnlyMemory<T> Padded(int count, T value)
     {
         if (start < count)

@@ -95,6 +95,16 @@ public class ListWindowTests
         }
     }
 
+    [Fact]
+    public void The_stations_share_one_shape_of_a_global_window_and_its_filled_lists()
+    {
+        var window = TopicWindows.Create(Topic with { Window = 9, Fill = FillStrategy.Linear, Scope = TopicScope.Global }, LocalClock.Utc);
+        window.Apply(DefaultTopics.Items("""{"a":1}""", """{"a":null}""", """{"a":3}"""), StartMs, StartMs);
+
+        window.Shape().ShouldBeSameAs(window.Shape());
+        window.Shape()!.GetJson("a").Span.Overlaps(window.Shape()!.GetJson("a").Span).ShouldBeTrue();
+    }
+
     private static TopicConfiguration Topic => DefaultTopics.All[DefaultTopics.Meter] with
     {
         Mode = UpdateMode.Append, Shape = ShapeKind.Fields, Absent = AbsentFields.Omit,
