@@ -34,6 +34,8 @@ internal sealed class SuggestedPipeline
 
     public IEnumerable<string> TopicNames => topics.Select(topic => topic.Key);
 
+    public IdCase IdCase => Enum.TryParse<IdCase>(root["stationIdCase"]?.ToString(), ignoreCase: true, out var idCase) ? idCase : IdCase.Sensitive;
+
     /// <summary>The time zone on which the file's content relies. Null if the file has neither a time zone nor topics.</summary>
     public LocalClock? Zone => root[ZoneKey.Name] is { } given && LocalClock.TryParse(given.ToString(), out var zone) ? zone
         : topics.Count > 0 ? PipelineReader.DefaultTimeZone

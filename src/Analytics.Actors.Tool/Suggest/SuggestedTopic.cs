@@ -122,7 +122,7 @@ internal sealed record SuggestedTopic(
         foreach (var (declaration, declared) in declarations.Zip(topics))
             if (MissingMessages.Describe(pipeline, declared, sample.Records.Concat(settings.Log?.Examples ?? [])) is { } doubt)
                 advice.Add((declared.Name, doubt));
-        if (StationKeys.Describe(pipeline, topic, records, settings.PartitionCount) is { } keyed) advice.Add((topics[0].Name, keyed));
+        if (StationKeys.Describe(pipeline, topic, records, settings) is { } keyed) advice.Add((topics[0].Name, keyed));
         foreach (var (name, text) in advice) declarations.Find(declaration => declaration.Name == name)!.Remark(text);
 
         return new SuggestedTopic(Write(declarations), [.. topics.Select(declared => declared.Name)],

@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Tool.Suggest.Ocpp;
 using Analytics.Actors.Tool.Suggest.Sessions;
 
@@ -14,8 +15,14 @@ internal sealed record SuggestionSettings
     /// <summary>The sessions of the file from which the records come, or null if the records must show what they are.</summary>
     public FoundSessions? Sessions { get; init; }
 
-    /// <summary>The partition count of the topic, or null if the records come from a file.</summary>
+    /// <summary>The partition count of the topic, or null if the records come from a file. It is then inferred, if only one count fits.</summary>
     public int? PartitionCount { get; init; }
+
+    /// <summary>True if a running cluster reads the topic, so that <c>keyed</c> cannot change.</summary>
+    public bool IsReadAlready { get; init; }
+
+    /// <summary>The <c>stationIdCase</c> of the pipeline that gets the declarations.</summary>
+    public IdCase IdCase { get; init; }
 
     /// <summary>The logs from which the records come, or null.</summary>
     public LogReading? Log { get; init; }

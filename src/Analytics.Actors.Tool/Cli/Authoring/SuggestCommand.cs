@@ -72,7 +72,7 @@ internal sealed class SuggestCommand
             var pipeline = sampled.Pipeline;
             var name = sampled.Topic;
             var inEffect = zone ?? (target is null ? pipeline.TimeZone : target.Zone);
-            var (suggested, found, ownZone) = Suggest(parse, sampled, inEffect, target is null && zone is null, target?.TopicNames ?? []);
+            var (suggested, found, ownZone) = Suggest(parse, sampled, inEffect, target is null && zone is null, target);
             var output = parse.InvocationConfiguration.Output;
             await output.WriteLineAsync($"{(target is null ? suggested.Sections : Findings(suggested))}\n").ConfigureAwait(false);
             foreach (var (declaration, input) in target is null ? suggested.Inputs : suggested.Inputs.Take(1))
@@ -144,12 +144,13 @@ internal sealed class SuggestCommand
     /// <param name="mayDiffer">True if the declarations may set a zone of their own, because nobody has chosen the pipeline's zone for
     /// them.</param>
     private (SuggestedTopic Topic, PipelineZone? Found, bool HasOwnZone) Suggest(
-        ParseResult parse, Sampled sampled, LocalClock? inEffect, bool mayDiffer, IEnumerable<string> taken)
+        ParseResult parse, Sampled sampled, LocalClock? inEffect, bool mayDiffer, SuggestedPipeline? target)
     {
         if (sampled.Records.Count == 0) throw new BadArgumentsException($"{parse.GetValue(source)} contains no records to sample.");
         var settings = new SuggestionSettings
         {
-            Taken = taken, Choices = columns.Read(parse), Sessions = sampled.Sessions, Log = sampled.Log, PartitionCount = sampled.PartitionCount,
+            Taken = target?.TopicNames ?? [], Choices = columns.Read(parse), Sessions = sampled.Sessions, Log = sampled.Log,
+            PartitionCount = sampled.PartitionCount, IsReadAlready = sampled.IsReadAlready, IdCase = target?.IdCase ?? sampled.Pipeline.IdCase,
         };
         var suggested = In(inEffect ?? sampled.Zone?.Zone ?? LocalClock.Utc);
         var found = sampled.Zone ?? suggested.Zone;
@@ -245,6 +246,7 @@ internal sealed class SuggestCommand
         return new Sampled(kafka.Pipeline, name, [.. new RecordedLines(name).Read(lines)])
         {
             PartitionCount = await admin.GetPartitionCountAsync(name).ConfigureAwait(false),
+            IsReadAlready = kafka.PipelineVersion > 0 && kafka.Pipeline.FindKafkaTopic(name) is not null,
         };
     }
 
@@ -259,5 +261,7 @@ internal sealed class SuggestCommand
         public LogReading? Log { get; init; }
 
         public int? PartitionCount { get; init; }
+
+        public bool IsReadAlready { get; init; }
     }
 }

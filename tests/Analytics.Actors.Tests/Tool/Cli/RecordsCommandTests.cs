@@ -179,14 +179,18 @@ public sealed class RecordsCommandTests : IClassFixture<BrokerFixture>, IDisposa
         var keyed = fixture.NewTopic(3);
         using (var producer = new PartitionProducer(fixture.Options))
         {
-            var partition = new TopicPartition(keyed, Analytics.Actors.Core.Records.Binary.Murmur2.Partition("S1"u8, 3));
-            producer.Send(partition, "S1"u8.ToArray(), """{"stationId":"S1","kw":1}"""u8.ToArray(), [], StartMs, _ => { });
+            foreach (var key in Enumerable.Range(0, 10).Select(number => Encoding.UTF8.GetBytes($"S{number}")))
+            {
+                var partition = new TopicPartition(keyed, Analytics.Actors.Core.Records.Binary.Murmur2.Partition(key, 3));
+                producer.Send(partition, key, (byte[])[.. "{\"stationId\":\""u8, .. key, .. "\",\"kw\":1}"u8], [], StartMs, _ => { });
+            }
+
             producer.Flush(Waiting.Timeout).ShouldBeTrue();
         }
 
         var run = await RunAsync("config", "suggest", keyed, "--write", Path.Combine(folder.FullName, "new.json"));
 
-        run.Lines.Count(line => line.Contains("That needs \"shards\": 3 ", StringComparison.Ordinal)).ShouldBe(1, run.Output + run.Error);
+        run.Lines.Count(line => line.Contains("This requires \"shards\": 3 ", StringComparison.Ordinal)).ShouldBe(1, run.Output + run.Error);
     }
 
     [Fact]

@@ -1,4 +1,5 @@
 using System.Text;
+using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Tracing;
@@ -29,8 +30,11 @@ public class StationKeysTests
     {
         var workload = new EnergyWorkload(20, 1, new WorkloadOptions());
         var records = Enumerable.Range(0, 1_000).Select(number => workload.At(number))
-            .Select(frame => new RecordedLine(0, "T", frame.Value) { Key = frame.Key, Partition = Murmur2.Partition(frame.Key, 8), TimestampMs = frame.TimestampMs });
-        Suggest([.. records], 8).Advice.ShouldContain(advice => advice.Text.Contains("\"shards\": 8 "));
+            .Select(frame => new RecordedLine(0, "T", frame.Value)
+            {
+                Key = frame.Key, Partition = Murmur2.Partition(frame.Key, 8), TimestampMs = frame.TimestampMs,
+            });
+        Suggest([.. records], 8).Advice.ShouldContain(advice => advice.Text.Contains("\"shards\": 8 ") && advice.Text.Contains("three chargers"));
     }
 
     [Fact]
@@ -52,7 +56,17 @@ public class StationKeysTests
     {
         Suggest(Records(1), 1).Advice.ShouldBeEmpty();
         Suggest(Records(12), 16).Advice.ShouldBeEmpty();
-        Suggest(Records(4, stations: 1), null).Advice.ShouldBeEmpty();
+        Suggest(Records(4, stations: 9), 4).Advice.ShouldBeEmpty();
+    }
+
+    [Theory]
+    [InlineData("Upper", false, 1)]
+    [InlineData("Lower", false, 0)]
+    [InlineData("Sensitive", true, 0)]
+    public void Ids_that_change_their_case_or_a_cluster_that_reads_the_topic_prevent_the_proposal(string idCase, bool isRead, int proposals)
+    {
+        var settings = new SuggestionSettings { IdCase = Enum.Parse<IdCase>(idCase), IsReadAlready = isRead };
+        SuggestedTopic.Of("T", Records(12), LocalClock.Utc, settings).Advice.Count.ShouldBe(proposals);
     }
 
     private static SuggestedTopic Suggest(List<RecordedLine> records, int? partitions) =>
