@@ -1,9 +1,10 @@
+using System.Runtime.InteropServices;
 using Analytics.Actors.Core.Windows;
 
 namespace Analytics.Actors.Core.Stations;
 
 /// <summary>The number of running calls of one module in one shard. It includes the calls that are queued in the module's pool.</summary>
-/// <param name="busyCount">The number from which the calls of this shard alone keep the module busy.</param>
+/// <param name="busyCount">The number of running calls at which the module counts as busy.</param>
 internal sealed class RunningCalls(string module, int busyCount) : INamed
 {
     public string Name => module;
@@ -14,7 +15,7 @@ internal sealed class RunningCalls(string module, int busyCount) : INamed
 }
 
 /// <summary>
-/// Lets a shard read a backlog only as far as keeps its modules busy. A record that stays in Kafka costs nothing, but a pending call survives garbage
+/// Applies backpressure to a backlog while its modules are busy. A record that stays in Kafka costs nothing, but a pending call survives garbage
 /// collections and is written by checkpoints.
 /// </summary>
 /// <remarks>
@@ -26,11 +27,12 @@ internal sealed class ReadAhead
     /// <summary>After this time, one more record is read. A shard with a long queue of slow calls would otherwise look stalled to the others.</summary>
     public const long PauseMaxMs = 2_000;
 
-    // The modules are judged after a portion of calls, so that records which call different modules are judged together.
-    private const int PortionCallsMax = 32;
+    // The modules are checked after each portion of calls. A module counts for several portions, because records of different modules may alternate.
+    private const int PortionCallsMax = 32, RememberedPortions = 8;
 
-    private readonly List<RunningCalls> modules = [];
+    private readonly List<(RunningCalls Module, long Portion)> modules = [];
     private int calls, portionCalls = PortionCallsMax;
+    private long portion;
 
     /// <summary>
     /// True if the shard is among the slower half of those that read the backlog. It then runs twice as many calls, so that the shards stay together.
@@ -42,9 +44,14 @@ internal sealed class ReadAhead
     public void Add(RunningCalls module)
     {
         if (calls < PortionCallsMax) calls++;
-        foreach (var known in modules)
-            if (known == module) return;
-        modules.Add(module);
+        foreach (ref var known in CollectionsMarshal.AsSpan(modules))
+        {
+            if (known.Module != module) continue;
+            known.Portion = portion;
+            return;
+        }
+
+        modules.Add((module, portion));
         portionCalls = Math.Min(portionCalls, module.BusyCount);
     }
 
@@ -54,13 +61,15 @@ internal sealed class ReadAhead
         if (calls < portionCalls) return false;
         if (AreAllBusy()) return true;
         calls = 0;
-        modules.Clear();
+        portion++;
+        for (var index = modules.Count - 1; index >= 0; index--)
+            if (portion - modules[index].Portion > RememberedPortions) modules.RemoveAt(index);
         return false;
     }
 
     private bool AreAllBusy()
     {
-        foreach (var module in modules)
+        foreach (var (module, _) in modules)
             if (module.Count / (IsBehind ? 2 : 1) < module.BusyCount) return false;
         return true;
     }

@@ -65,6 +65,21 @@ public class ReadAheadTests
     }
 
     [Fact]
+    public void Reading_continues_for_an_idle_module_of_the_recent_records()
+    {
+        var (readAhead, idle, busy) = (new ReadAhead(), new RunningCalls("a", Busy), new RunningCalls("b", Busy) { Count = Busy });
+
+        bool IsPausedAfter(RunningCalls module)
+        {
+            for (var call = 0; call < 1_000; call++) readAhead.Add(module);
+            return readAhead.IsFarEnough();
+        }
+
+        IsPausedAfter(idle).ShouldBeFalse();
+        Enumerable.Range(0, 20).TakeWhile(_ => !IsPausedAfter(busy)).Count().ShouldBe(8);
+    }
+
+    [Fact]
     public void A_shard_that_is_behind_the_others_runs_twice_as_many_calls()
     {
         var (readAhead, running) = (new ReadAhead(), new RunningCalls("m", Busy) { Count = Busy });
