@@ -90,7 +90,7 @@ public final class Batches {
         }
 
         private static byte[] upload(String batch, String module, ByteBuffer row) {
-            var upload = JSON.createObjectNode().put("batch_id", batch).put("module", module);
+            var upload = JSON.createObjectNode().put("batch_id", batch).put("module", module).put("expected_count", row.getInt(0));
             var stations = upload.putArray("stations");
             var resultAt = MODULES.indexOf(module) * Double.BYTES;
             for (var at = Integer.BYTES; at < row.capacity(); at += 17 + row.get(at + 16)) {

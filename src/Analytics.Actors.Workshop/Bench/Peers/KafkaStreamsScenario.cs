@@ -1,4 +1,3 @@
-using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
 using static System.FormattableString;
 
@@ -52,9 +51,8 @@ internal sealed class KafkaStreamsScenario : IBenchScenario
     {
         var job = PeerCase.Create(name, options, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
         var title = $"{name}, {(options.IsExactlyOnce ? "exactly-once" : "at-least-once")}";
-        var brokers = await LocalBrokers.FindAsync(new KafkaClientOptions { BootstrapServers = options.BootstrapServers! }, cancellation).ConfigureAwait(false);
+        LocalBrokers? brokers = null;
         progress.Report(Invariant($"{title}: {job.Records:N0} records for {job.Workload.Stations:N0} stations"));
-        if (brokers is null) progress.Report("The CPU time of the brokers is not measured. That needs local brokers of the same user, and the command \"ss\".");
         List<JobUsage> ours = [];
         List<JobUsage> theirs = [];
         for (var number = 1; number <= options.Runs; number++)
@@ -72,7 +70,12 @@ internal sealed class KafkaStreamsScenario : IBenchScenario
             Figure("results", "results", usage => usage.Results),
         ];
         if (job.Live is not null) figures.Add(Figure("latency of a live record", "ms", usage => usage.LatencyMs));
-        if (brokers is null) return figures;
+        if (brokers is null)
+        {
+            progress.Report("The CPU time of the brokers was not measured. This requires local brokers of the same user, and the command \"ss\".");
+            return figures;
+        }
+
         figures.Add(Figure("CPU time of the brokers", "s", usage => usage.BrokerSeconds));
         figures.Add(Figure("CPU time including the brokers", "s", usage => usage.ProcessorSeconds + usage.BrokerSeconds));
         return figures;
@@ -82,6 +85,7 @@ internal sealed class KafkaStreamsScenario : IBenchScenario
         {
             await using var broker = await BenchBroker.StartAsync(options, progress, cancellation, job.Partitions).ConfigureAwait(false);
             var log = await broker.WriteAsync(job.Workload, job.Records, cancellation).ConfigureAwait(false);
+            brokers ??= await LocalBrokers.FindAsync(broker.Kafka, cancellation).ConfigureAwait(false);
             var usage = await measure(new PeerRun(job, broker, log.Partitions, brokers)).ConfigureAwait(false);
             progress.Report(Invariant(
                 $"{title}, {Runs.Label(number, options)}: {program} used {usage.ProcessorSeconds:0.0} s of CPU time for {usage.Summary}"));

@@ -50,19 +50,19 @@ internal sealed record PeerCase(
             root["modules"]![ListWorkload.Mean]!["code"] = isPython ? "python:main_job:mean" : CodeOf(typeof(WindowMean));
             root["modules"]![ListWorkload.Fee]!["code"] = isPython ? "python:main_job:fee" : CodeOf(typeof(MeanFee));
         });
-        var liveSize = Math.Min(LiveStations, stations);
-        JobResult Result(JsonNode upload)
+        static JobResult Result(JsonNode upload)
         {
             var results = upload["stations"]!.AsArray();
             var module = results[0]![ListWorkload.Fee] is null ? ListWorkload.Mean : ListWorkload.Fee;
-            var isWhole = results.Count == workload.GroupSize || results.Count == liveSize;
+            var isWhole = results.Count == (int)upload["expected_count"]!;
             return new JobResult($"{module} {upload["batch_id"]}", results.Sum(result => (double)result![module]!), isWhole);
         }
 
         var expected = new ExpectedResults(2L * records, workload.SumOfMeans(records) * (1 + ListWorkload.Price), "as means and fees", Tolerance: 1e-9);
         return new PeerCase(workload, records, "Batches", pipeline, expected, upload => [Result(upload)], Result)
         {
-            Partitions = 4, CodeFolder = isPython ? JavaJobs.SourceFolder : AppContext.BaseDirectory, Live = workload.ListOf(records, 0, liveSize),
+            Partitions = 4, CodeFolder = isPython ? JavaJobs.SourceFolder : AppContext.BaseDirectory,
+            Live = workload.ListOf(records, 0, Math.Min(LiveStations, stations)),
         };
     }
 
