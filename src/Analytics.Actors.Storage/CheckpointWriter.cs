@@ -116,7 +116,7 @@ internal static class CheckpointWriter
         {
             fence.Add(
                 checkpoint.Shard.Value, checkpoint.Epoch.Value, checkpoint.Number, isAppended ? null : checkpoint.ShardState, checkpoint.Release,
-                checkpoint.Version, checkpoint.UsesNewFormats);
+                checkpoint.Version, checkpoint.UsesSchema15);
         }
 
         await session.SendAsync().ConfigureAwait(false);

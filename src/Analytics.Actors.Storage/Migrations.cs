@@ -330,6 +330,7 @@ internal static class Migrations
         new(15, "call rows",
             // Lets the table entity hold the inputs of pending calls. None is written while a node with a lower supported_schema is alive. If one appears
             // later, the constraint rejects its takeover. Any later migration that raises the epochs must therefore raise call_epoch too.
+            // Groups of outcomes (BatchOutcome.others) wait for the same condition.
             Sql: "ALTER TABLE shard ADD COLUMN call_epoch Long CONSTRAINT upgrade_this_node_to_read_call_rows CHECK (call_epoch = epoch);"),
     ];
 

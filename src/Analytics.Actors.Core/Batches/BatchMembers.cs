@@ -8,7 +8,7 @@ namespace Analytics.Actors.Core.Batches;
 /// </summary>
 internal struct BatchMembers
 {
-    // Most batches have one member, and need no index.
+    // Up to this size, a linear search costs less than a dictionary.
     private const int UnindexedMax = 8;
 
     private BatchMember[]? members;

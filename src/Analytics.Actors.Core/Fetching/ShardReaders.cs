@@ -92,7 +92,7 @@ internal sealed class ShardReaders(FetchLimits limits)
         requests.Take(effects);
     }
 
-    // Shards of different pipeline versions may disagree about a group's index for a moment, which only misjudges their speed.
+    // During a change of the pipeline, a group's index can differ between shards. That only affects their speed.
     private void FindSlowerShards()
     {
         for (var group = 0; group < readers.GetValueAtIndex(0).Groups.Count; group++)

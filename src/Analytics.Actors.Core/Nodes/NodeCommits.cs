@@ -7,7 +7,7 @@ namespace Analytics.Actors.Core.Nodes;
 /// <summary>
 /// Schedules a node's group commits. One commit is in progress at a time. An urgent shard starts a commit after a short pause, and any other
 /// change starts one after the checkpoint interval. While records keep arriving, a shard that <see cref="Shard.MayDefer"/> joins no commit
-/// until its deferral ends. While the executor only works off a backlog, the pause is long enough for commits to take a small share of its time.
+/// until its deferral ends. While the executor processes only a backlog, the pause is long enough for commits to take a small share of its time.
 /// </summary>
 /// <param name="drawPauseMs">Returns the delay before a retry.</param>
 internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, ShardSlot> slots, Func<int> drawPauseMs)
@@ -189,15 +189,15 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
     private long DeferralEndMs(ShardSlot slot) =>
         Math.Min(slot.DeferredSinceMs + settings.DeferralMaxMs, recordsMs + (QuietIntervals * settings.CheckpointIntervalMs));
 
-    // The pause ends early if the backlog has ended or stands still, because it may be waiting for this commit.
+    // The pause ends early if the backlog has ended or stalls, because the shards may be waiting for this commit.
     private long BacklogPauseEndMs()
     {
         var workedMs = long.MinValue;
         for (var index = 0; index < slots.Count; index++)
         {
             var slot = slots.GetValueAtIndex(index);
-            if (slot.NeedsPromptCommit || RecordAge.IsLive(slot.LiveMs, lastMs)) return long.MinValue;
-            workedMs = Math.Max(workedMs, slot.BacklogMs);
+            if (slot.NeedsPromptCommit || RecordAge.IsLive(slot.LastLiveMs, lastMs)) return long.MinValue;
+            workedMs = Math.Max(workedMs, slot.LastBacklogMs);
         }
 
         return Math.Min(lastMs + backlogPauseMs, workedMs + settings.UrgentIntervalMs);

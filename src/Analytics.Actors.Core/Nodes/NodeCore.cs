@@ -192,7 +192,7 @@ internal sealed class NodeCore
                 break;
             case UpgradeCompleted:
                 isUpgradeComplete = true;
-                foreach (var shard in Running) shard.Outputs.UsesNewFormats = true;
+                foreach (var shard in Running) shard.Outputs.UsesSchema15 = true;
                 break;
             case SourceClosed closed: sources.Close(closed.Partition); break;
             case CallReturned returned: Touch(returned.Call.Shard)?.CallReturned(
@@ -383,7 +383,7 @@ internal sealed class NodeCore
         Enter(slot);
         var shard = new Shard(shardSettings, recovered, positions, new TurnBudget(settings.Meter, settings.TurnCostMax), nowMs);
         if (isHolding) shard.Calls.Hold();
-        shard.Outputs.UsesNewFormats = isUpgradeComplete;
+        shard.Outputs.UsesSchema15 = isUpgradeComplete;
         suspensions.Started(shard, nowMs);
         slot.Shard = shard;
         slot.Phase = ShardPhase.Running;

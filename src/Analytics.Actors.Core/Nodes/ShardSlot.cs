@@ -51,9 +51,11 @@ internal sealed class ShardSlot(ShardId id)
     /// <inheritdoc cref="Shard.NeedsPromptCommit"/>
     public bool NeedsPromptCommit { get; private set; }
 
-    /// <summary>When the shard last worked on a backlog, and when it last worked on live data, in ms. 0 stands for never.</summary>
-    public long BacklogMs { get; private set; }
-    public long LiveMs { get; private set; }
+    /// <summary>When the shard last processed a backlog, in ms; 0 if it never has.</summary>
+    public long LastBacklogMs { get; private set; }
+
+    /// <summary>When the shard last processed live data, in ms; 0 if it never has.</summary>
+    public long LastLiveMs { get; private set; }
 
     /// <summary>True if the shard's turn is over. The next turn is due immediately, but starts only with <see cref="TimePassed"/>.</summary>
     public bool AwaitsTurn => Phase == ShardPhase.Running && Shard!.IsTurnOver;
@@ -68,11 +70,11 @@ internal sealed class ShardSlot(ShardId id)
         (IsDirty, IsUrgent) = Shard is { } shard ? (shard.IsDirty || shard.HasAcknowledged, shard.IsUrgent) : (false, false);
         MayDefer = IsDirty && !IsUrgent && Shard is { HasAcknowledged: false, MayDefer: true };
         NeedsPromptCommit = Phase == ShardPhase.Releasing || (IsUrgent && Shard!.NeedsPromptCommit);
-        BacklogMs = LiveMs = 0;
+        LastBacklogMs = LastLiveMs = 0;
         foreach (var clock in Shard?.Outputs.Clocks.All ?? [])
         {
-            BacklogMs = Math.Max(BacklogMs, clock.BacklogMs);
-            if (!clock.IsLagging) LiveMs = Math.Max(LiveMs, clock.StoredMs);
+            LastBacklogMs = Math.Max(LastBacklogMs, clock.BacklogMs);
+            if (!clock.IsLagging) LastLiveMs = Math.Max(LastLiveMs, clock.StoredMs);
         }
     }
 }

@@ -15,8 +15,8 @@ internal readonly record struct CommonOutcome(
 /// a group, which becomes one <see cref="BatchOutcome"/>.
 /// </summary>
 /// <remarks>
-/// Invariant: the groups of a channel are sent in the order of their last outcomes. A batch therefore receives its outcomes in order, and batches complete
-/// in the same order as with one message per outcome.
+/// Invariant: the groups of a channel are sent in the order of their last outcomes. A batch therefore receives its outcomes in order, and batches that
+/// wait for all stations complete in the same order as with one message per outcome.
 /// </remarks>
 internal sealed class OutcomeGroups(long pipelineVersion, int envelopeBytesMax)
 {

@@ -49,7 +49,7 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     public long ForwardedBytes { get; private set; }
 
     /// <summary>True if no node of an earlier release runs, so the shard may write <see cref="CallRows"/> and <see cref="BatchOutcome.Others"/>.</summary>
-    public bool UsesNewFormats { get; set; }
+    public bool UsesSchema15 { get; set; }
 
     public ShardId Shard => shard;
     public Epoch Epoch => epoch;
@@ -67,7 +67,7 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     public bool TryForward(in CommonOutcome common, in StationOutcome own)
     {
         if (common.Batch.IsHome) return false;
-        if (!UsesNewFormats || !outcomes.TryJoin(common, own))
+        if (!UsesSchema15 || !outcomes.TryJoin(common, own))
         {
             var (to, source) = (common.Batch.ShardOf(common.Module, settings.ShardCount)!.Value, common.Batch.Source);
             if (to == shard.Value) return false;

@@ -496,7 +496,7 @@ internal sealed class Shard
             DeadLettersExpired = expired,
             Release = release && MayRelease,
             Version = settings.ConfigurationVersion,
-            UsesNewFormats = Outputs.UsesNewFormats,
+            UsesSchema15 = Outputs.UsesSchema15,
         };
         committing = (checkpoint, Outputs.Outbox.TakeHeld(), nowMs);
         couldRelease.Taken = MayRelease;

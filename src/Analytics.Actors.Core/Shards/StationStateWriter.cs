@@ -62,7 +62,7 @@ internal static class StationStateWriter
     {
         var calls = station.Context.Calls;
         var isDue = trigger.Row > 0 ? !trigger.IsInputSaved
-            : station.Context.Outputs.UsesNewFormats && (trigger.IsInputSaved || calls.Modules.Delayed.Contains(trigger.Module))
+            : station.Context.Outputs.UsesSchema15 && (trigger.IsInputSaved || calls.Modules.Delayed.Contains(trigger.Module))
                 && (position >= LongQueue || HoldsData(trigger));
         trigger.IsInputSaved = true;
         if (!isDue) return;

@@ -282,7 +282,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
     private RunningCalls RunningOf(ModuleConfiguration module)
     {
         if (running.TryGetValue(module.Name, out var calls)) return calls;
-        // Reading ahead saves the calls of a module that coalesces them.
+        // A coalescing module makes fewer calls if the shard reads ahead.
         var busyCount = module.Coalesce == CoalescePolicy.Latest ? null : busyCallsOf?.Invoke(module);
         running.Set(calls = new RunningCalls(module.Name, busyCount ?? int.MaxValue));
         return calls;

@@ -13,7 +13,7 @@ internal sealed class InputCache
 
     public TopicLists TopicLists { get; } = new();
 
-    /// <summary>Returns the last data quality if it describes these topics too. It has no failed topics and no overwritten fields.</summary>
+    /// <summary>Returns the last data quality if it describes these topics too. A cached quality has no failed topics and no overwritten fields.</summary>
     public DataQuality? FindQuality(ReadOnlySpan<CapturedTopic> topics)
     {
         if (topics.Length != described.Length) return null;

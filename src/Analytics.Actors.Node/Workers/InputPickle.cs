@@ -7,7 +7,7 @@ namespace Analytics.Actors.Node.Workers;
 /// <summary>Writes a module input as the pickle of its JSON form, field by field.</summary>
 internal static class InputPickle
 {
-    // Consecutive inputs usually share their data quality, which can be longer than their fields.
+    // Consecutive inputs usually share their data quality. Its pickle can be longer than the rest of the input.
     [ThreadStatic]
     private static (DataQuality Quality, byte[] Pickle) last;
 

@@ -67,7 +67,7 @@ class Channel:
         return (kind, number, payload) if len(payload) == length else None
 
     def messages(self) -> Iterator[Tuple[int, int, bytes]]:
-        """Yield the messages until the pipe closes. Small messages are cut from one read, which is much faster than reading each."""
+        """Yield the messages until the pipe closes. Parsing all buffered messages at once is much faster than one read per message."""
         unpack, header_bytes = HEADER.unpack_from, HEADER.size
         while data := self._incoming.peek():
             start, size = 0, len(data)

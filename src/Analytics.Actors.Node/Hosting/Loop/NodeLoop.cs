@@ -199,7 +199,7 @@ internal sealed class NodeLoop
         }
     }
 
-    // A method of its own, because the runtime optimizes only methods that are called repeatedly.
+    // This is a separate method, because the runtime optimizes only methods that are called repeatedly.
     private void RunTurn(OutcomePriority priority)
     {
         var wait = core.NextDueMs is { } due

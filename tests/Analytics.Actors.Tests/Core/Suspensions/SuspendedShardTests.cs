@@ -46,7 +46,7 @@ public class SuspendedShardTests
         var node = new CoreNode(OneModule("\"coalesce\": \"every\""));
         node.Send(Suspend);
         for (var value = 0; value < 10; value++) node.Produce(Meters, Values(value, "S1"));
-        node.Checkpoints.ShouldAllBe(checkpoint => !checkpoint.UsesNewFormats && checkpoint.Entities.All(row => row.Kind != EntityKind.Call));
+        node.Checkpoints.ShouldAllBe(checkpoint => !checkpoint.UsesSchema15 && checkpoint.Entities.All(row => row.Kind != EntityKind.Call));
     }
 
     [Fact]

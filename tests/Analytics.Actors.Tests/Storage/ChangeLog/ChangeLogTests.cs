@@ -171,7 +171,7 @@ public sealed class ChangeLogTests(PostgreSqlServer server) : IClassFixture<Post
 
         await store.RegisterAsync(Node("old") with { Session = "upgraded" }, default);
         (await store.IsUpgradeCompleteAsync(default)).ShouldBeTrue();
-        await store.CommitAsync([Station((await store.TakeOverAsync(Zero, "new", default)).Epoch, 2) with { UsesNewFormats = true }], default);
+        await store.CommitAsync([Station((await store.TakeOverAsync(Zero, "new", default)).Epoch, 2) with { UsesSchema15 = true }], default);
         await store.TakeOverAsync(Zero, "other", default);
         (await Should.ThrowAsync<StoreUnavailableException>(() => RunAsync(TakeoverOfSchema14))).Message.ShouldContain("upgrade_this_node_to_read_call_rows");
     }
