@@ -1,4 +1,5 @@
 using System.Text;
+using Analytics.Actors.Core.Records.Binary;
 
 namespace Analytics.Actors.Core.Protocol;
 
@@ -29,16 +30,8 @@ internal readonly record struct StationOutcome(string Station, ReadOnlyMemory<by
 
     private static bool TryTakeVarint(ref ReadOnlyMemory<byte> rest, out ulong value)
     {
-        value = 0;
-        var bytes = rest.Span;
-        for (var at = 0; at < Math.Min(bytes.Length, 10); at++)
-        {
-            value |= (ulong)(bytes[at] & 0x7F) << (7 * at);
-            if (bytes[at] >= 0x80) continue;
-            rest = rest[(at + 1)..];
-            return true;
-        }
-
-        return false;
+        var length = Varints.Read(rest.Span, out value);
+        rest = rest[length..];
+        return length > 0;
     }
 }

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
-using System.Numerics;
 using System.Text;
+using Analytics.Actors.Core.Records.Binary;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Windows;
@@ -52,9 +52,7 @@ internal sealed class StateWriter
             return;
         }
 
-        var digits = Reserve((BitOperations.Log2(value) / 7) + 1);
-        for (var index = 0; index < digits.Length - 1; index++, value >>= 7) digits[index] = (byte)(value | 0x80);
-        digits[^1] = (byte)value;
+        Varints.Write(value, Reserve(Varints.LengthOf(value)));
     }
 
     /// <summary>Writes an element of a packed sint64 list.</summary>

@@ -1,3 +1,5 @@
+using Analytics.Actors.Core.Records.Binary;
+
 namespace Analytics.Actors.Core.Windows.Values;
 
 /// <summary>
@@ -35,8 +37,8 @@ internal struct EntryLog
     /// <param name="item">Must not be empty.</param>
     public void Insert(int offset, long timeMs, ReadOnlySpan<byte> item)
     {
-        var content = (timeMs == 0 ? 0 : 1 + SizeOf((ulong)timeMs)) + 1 + SizeOf((uint)item.Length) + item.Length;
-        var size = 1 + SizeOf((uint)content) + content;
+        var content = (timeMs == 0 ? 0 : 1 + Varints.LengthOf((ulong)timeMs)) + 1 + Varints.LengthOf((uint)item.Length) + item.Length;
+        var size = 1 + Varints.LengthOf((uint)content) + content;
         Reserve(size);
         var at = start + offset;
         array.AsSpan(at..end).CopyTo(array.AsSpan(at + size));
@@ -58,8 +60,6 @@ internal struct EntryLog
         return size;
     }
 
-    private static int SizeOf(ulong varint) => (System.Numerics.BitOperations.Log2(varint) / 7) + 1;
-
     // The entries move only after a share of their size has been added, so the amortized cost of an entry is constant.
     private void Reserve(int size)
     {
@@ -73,19 +73,13 @@ internal struct EntryLog
 
     private readonly ulong ReadVarint(ref int at)
     {
-        var value = 0UL;
-        for (var shift = 0; ; shift += 7)
-        {
-            var digit = array![at++];
-            value |= (ulong)(digit & 0x7F) << shift;
-            if (digit < 0x80) return value;
-        }
+        at += Varints.Read(array.AsSpan(at), out var value);
+        return value;
     }
 
     private readonly void Write(byte tag, ulong varint, ref int at)
     {
         array![at++] = tag;
-        for (; varint >= 0x80; varint >>= 7) array[at++] = (byte)(varint | 0x80);
-        array[at++] = (byte)varint;
+        at += Varints.Write(varint, array.AsSpan(at));
     }
 }
