@@ -125,10 +125,8 @@ internal static class Inputs
         {
             if (input.Topics[index].Topic != module.OutputTopic) continue;
             using var pinned = station.Context.ClockOf(module).PinToCall(trigger.BacklogTimeMs);
-            var latest = Capture(module.OutputTopic, WindowOf(station, module.OutputTopic), nowMs);
-            if (latest == input.Topics[index]) continue;
             input = input with { Topics = [.. input.Topics] };
-            input.Topics[index] = latest;
+            input.Topics[index] = Capture(module.OutputTopic, WindowOf(station, module.OutputTopic), nowMs);
         }
 
         return input;
