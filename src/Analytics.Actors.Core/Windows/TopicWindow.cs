@@ -1,3 +1,5 @@
+using System.Text;
+using System.Text.Json;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Json;
@@ -191,7 +193,14 @@ internal abstract class TopicWindow : INamed
 
     /// <summary>Returns the string value of a field in the newest entry, or null if there is none.</summary>
     /// <param name="locator">A locator for only that field.</param>
-    internal virtual string? NewestText(FieldLocator locator) => null;
+    internal string? NewestText(FieldLocator locator)
+    {
+        var item = IsEmpty ? [] : NewestItem();
+        return !item.IsEmpty && locator.First(item) is { Kind: JsonTokenType.String } found ? Encoding.UTF8.GetString(JsonText.Unescape(found.Of(item))) : null;
+    }
+
+    /// <summary>Returns the JSON of the newest entry of a window that is not empty. The result is empty if the window keeps no whole items.</summary>
+    private protected virtual ReadOnlySpan<byte> NewestItem() => [];
 
     /// <summary>Serializes the window for a checkpoint as a protobuf <see cref="Protocol.WindowState"/>. The array is immutable.</summary>
     public virtual byte[] Save()

@@ -44,11 +44,8 @@ internal static class TopicWindows
         var saved = WindowState.Parser.ParseFrom(state);
         switch (window, saved.KindCase)
         {
-            case (AppendWindow append, WindowState.KindOneofCase.Entries):
-                append.Restore(saved.Entries);
-                break;
-            case (ListWindow lists, WindowState.KindOneofCase.Entries):
-                lists.Restore(saved.Entries);
+            case (EntryWindow entries, WindowState.KindOneofCase.Entries):
+                entries.Restore(saved.Entries);
                 break;
             case (GridWindow grid, WindowState.KindOneofCase.Grid):
                 grid.Restore(saved.Grid);

@@ -1,5 +1,3 @@
-using System.Text;
-using System.Text.Json;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
@@ -15,7 +13,7 @@ namespace Analytics.Actors.Core.Windows.Items;
 /// evicted before then costs one copy. In mode <c>replace</c>, a station event replaces all earlier items. Items with an event time are
 /// ordered by that time, and never evict a newer item. In mode <c>merge</c>, an item stays until newer items supersede all of its values.
 /// </summary>
-internal sealed class AppendWindow : TopicWindow
+internal sealed class AppendWindow : EntryWindow
 {
     // The limit in mode merge, where each entry holds a value for some key that no other entry has.
     private const int MergedEntriesMax = 1_024;
@@ -93,7 +91,7 @@ internal sealed class AppendWindow : TopicWindow
             if (times.IsTooOld(timeMs)) continue;
             if (replacedMs is not null) (taken ??= []).Add((timeMs, item));
             else if (Topic.IsSpanContent) AddInOrder(timeMs, Context.Project(item.Span));
-            else if (time is null && !Merges) Add(timeMs, item.Span);
+            else if (time is null && !Merges) Append(timeMs, item.Span);
             else if (AddInOrder(timeMs, item.Span) is not { } array || (Merges && !PruneSuperseded(array, timeMs))) continue;
             changed = true;
         }
@@ -139,25 +137,7 @@ internal sealed class AppendWindow : TopicWindow
         return new Entry(timeMs, saved, item.Length) { HeaderLength = (byte)(saved.Length - item.Length) };
     }
 
-    /// <summary>Restores the newest entries that the topic's current configuration accepts.</summary>
-    internal void Restore(EntriesState state)
-    {
-        foreach (var entry in state.Entries)
-        {
-            var item = entry.Item.Memory;
-            if (ItemValidator.CheckStored(Context, ref item, out _)) Add(entry.TimeMs, item.Span);
-        }
-
-        MarkChanged();
-    }
-
-    internal override string? NewestText(FieldLocator locator)
-    {
-        if (count == 0) return null;
-        var item = Entries[^1].Item.Span;
-        return locator.First(item) is { Kind: JsonTokenType.String } found
-            ? Encoding.UTF8.GetString(JsonText.Unescape(found.Of(item))) : null;
-    }
+    private protected override ReadOnlySpan<byte> NewestItem() => Entries[^1].Item.Span;
 
     protected override InputFragment? ShapeCore()
     {
@@ -199,7 +179,7 @@ internal sealed class AppendWindow : TopicWindow
 
         Context.Overwrites.CompareItems(taken[^1].Item.Span, Entries[^1].Item.Span);
         Keep(static (_, _) => false, 0);
-        foreach (var (timeMs, item) in taken) Add(timeMs, item.Span);
+        foreach (var (timeMs, item) in taken) Append(timeMs, item.Span);
         return true;
     }
 
@@ -227,7 +207,7 @@ internal sealed class AppendWindow : TopicWindow
             return null;
         }
 
-        Add(timeMs, item);
+        Append(timeMs, item);
         if (isFull) place--;
         var added = Slots[count - 1];
         Slots[place..(count - 1)].CopyTo(Slots[(place + 1)..]);
@@ -235,13 +215,13 @@ internal sealed class AppendWindow : TopicWindow
         return added.Array;
     }
 
-    private void Add(long timeMs, ReadOnlySpan<byte> item)
+    private protected override void Append(long timeMs, ReadOnlySpan<byte> item)
     {
         var slots = Slots;
         if (count == Capacity)
         {
             var oldest = slots[0];
-            if (Topic.OutputOf is null) Context.Overwrites.CompareItems(item, oldest.Item.Span);
+            Context.Overwrites.CompareItems(item, oldest.Item.Span);
             slots[1..count].CopyTo(slots);
             var becomesInput = count == 1 && oldest.IsShared && (!Context.ExecutionPlan.IsEmpty || Topic.OutputOf is not null);
             slots[count - 1] = becomesInput ? AsSavedState(timeMs, item) : oldest.With(timeMs, item, Context.Pool);

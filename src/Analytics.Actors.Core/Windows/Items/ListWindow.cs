@@ -1,9 +1,6 @@
-using System.Text;
-using System.Text.Json;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Windows.Shaping;
 using Analytics.Actors.Core.Windows.Validation;
 using Analytics.Actors.Core.Windows.Values;
@@ -14,7 +11,7 @@ namespace Analytics.Actors.Core.Windows.Items;
 /// A window of several entries in mode <c>append</c> with the shape <c>fields</c>. It follows the rules of <see cref="AppendWindow"/> and has the same
 /// stored state, but appending an entry has a constant cost. An entry is parsed once, for the first input that contains it. A late entry copies the window.
 /// </summary>
-internal sealed class ListWindow(WindowContext context) : TopicWindow(context)
+internal sealed class ListWindow(WindowContext context) : EntryWindow(context)
 {
     private EntryLog log;
 
@@ -86,23 +83,11 @@ internal sealed class ListWindow(WindowContext context) : TopicWindow(context)
         return true;
     }
 
-    /// <summary>Restores the newest entries that the topic's current configuration accepts.</summary>
-    internal void Restore(EntriesState state)
-    {
-        foreach (var entry in state.Entries)
-        {
-            var item = entry.Item.Memory;
-            if (ItemValidator.CheckStored(Context, ref item, out _)) Append(entry.TimeMs, item.Span);
-        }
-
-        MarkChanged();
-    }
-
-    internal override string? NewestText(FieldLocator locator)
+    private protected override ReadOnlySpan<byte> NewestItem()
     {
         ReadOnlySpan<byte> item = [];
         for (var offset = 0; offset < log.Bytes.Length;) item = log.Read(ref offset).Item.Span;
-        return locator.First(item) is { Kind: JsonTokenType.String } found ? Encoding.UTF8.GetString(JsonText.Unescape(found.Of(item))) : null;
+        return item;
     }
 
     protected override InputFragment? ShapeCore()
@@ -129,7 +114,7 @@ internal sealed class ListWindow(WindowContext context) : TopicWindow(context)
         state.Close(WindowState.EntriesFieldNumber, 0);
     }
 
-    private void Append(long timeMs, ReadOnlySpan<byte> item)
+    private protected override void Append(long timeMs, ReadOnlySpan<byte> item)
     {
         if (log.Count == Topic.Window) DropFirst();
         if (timeMs < lastMs) unorderedCount = log.Count;

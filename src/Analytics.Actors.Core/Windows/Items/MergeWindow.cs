@@ -1,5 +1,3 @@
-using System.Text;
-using System.Text.Json;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
@@ -155,13 +153,7 @@ internal sealed class MergeWindow : TopicWindow
 
     private Update[] ActiveSince(long timeMs) => Array.FindAll(held, update => held[GroupOf(update.Device).End - 1].FromMs >= timeMs);
 
-    internal override string? NewestText(FieldLocator locator)
-    {
-        if (held.Length == 0 || HasDevices) return null;
-        var item = Merged(held, asOfMs).AsSpan();
-        return locator.First(item) is { Kind: JsonTokenType.String } found
-            ? Encoding.UTF8.GetString(JsonText.Unescape(found.Of(item))) : null;
-    }
+    private protected override ReadOnlySpan<byte> NewestItem() => HasDevices ? [] : Merged(held, asOfMs);
 
     private protected override void Save(StateWriter state)
     {
