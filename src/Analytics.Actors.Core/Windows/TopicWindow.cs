@@ -199,7 +199,7 @@ internal abstract class TopicWindow : INamed
         return !item.IsEmpty && locator.First(item) is { Kind: JsonTokenType.String } found ? Encoding.UTF8.GetString(JsonText.Unescape(found.Of(item))) : null;
     }
 
-    /// <summary>Returns the JSON of the newest entry of a window that is not empty. The result is empty if the window keeps no whole items.</summary>
+    /// <summary>Returns the JSON of the newest entry of a window that is not empty. The result is empty if the window has no single newest item.</summary>
     private protected virtual ReadOnlySpan<byte> NewestItem() => [];
 
     /// <summary>Serializes the window for a checkpoint as a protobuf <see cref="Protocol.WindowState"/>. The array is immutable.</summary>

@@ -18,6 +18,6 @@ internal abstract class EntryWindow(WindowContext context) : TopicWindow(context
         MarkChanged();
     }
 
-    /// <summary>Adds the last entry. A full window first drops its oldest entry.</summary>
+    /// <summary>Appends an entry. A full window first drops its oldest entry.</summary>
     private protected abstract void Append(long timeMs, ReadOnlySpan<byte> item);
 }
