@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Analytics.Actors.Core.Records.Binary;
 
 namespace Analytics.Actors.Core.Forecasts;
 
@@ -44,22 +45,13 @@ internal static class PackedForecast
 
         var integer = (long)scaled;
         var length = 0;
-        var code = ((ulong)((integer << 1) ^ (integer >> 63)) << 2) | flags;
-        for (; code >= 0x80; code >>= 7) destination[length++] = (byte)(code | 0x80);
-        destination[length] = (byte)code;
-        return length + 1;
+        Varints.Write(((ulong)((integer << 1) ^ (integer >> 63)) << 2) | flags, destination, ref length);
+        return length;
     }
 
     private static double ReadNumber(ReadOnlySpan<byte> source, ref int position, out bool hasBaseline)
     {
-        var code = 0UL;
-        for (var shift = 0; ; shift += 7)
-        {
-            var next = source[position++];
-            code |= (ulong)(next & 0x7F) << shift;
-            if (next < 0x80) break;
-        }
-
+        var code = Varints.Read(source, ref position);
         hasBaseline = (code & HasBaseline) != 0;
         if ((code & IsDouble) == 0) return ((long)(code >> 3) ^ -(long)((code >> 2) & 1)) / Scale;
         position += sizeof(double);

@@ -30,7 +30,8 @@ internal readonly record struct StationOutcome(string Station, ReadOnlyMemory<by
 
     private static bool TryTakeVarint(ref ReadOnlyMemory<byte> rest, out ulong value)
     {
-        var length = Varints.Read(rest.Span, out value);
+        var length = 0;
+        value = Varints.CanRead(rest.Span) ? Varints.Read(rest.Span, ref length) : 0;
         rest = rest[length..];
         return length > 0;
     }

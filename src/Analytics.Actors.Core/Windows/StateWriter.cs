@@ -52,7 +52,8 @@ internal sealed class StateWriter
             return;
         }
 
-        Varints.Write(value, Reserve(Varints.LengthOf(value)));
+        var at = 0;
+        Varints.Write(value, Reserve(Varints.LengthOf(value)), ref at);
     }
 
     /// <summary>Writes an element of a packed sint64 list.</summary>

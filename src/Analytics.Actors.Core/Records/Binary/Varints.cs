@@ -9,25 +9,25 @@ internal static class Varints
 
     public static int LengthOf(ulong value) => (BitOperations.Log2(value) / 7) + 1;
 
-    /// <summary>Writes a value and returns its length.</summary>
-    public static int Write(ulong value, Span<byte> destination)
+    /// <summary>Writes a value and advances the position.</summary>
+    public static void Write(ulong value, Span<byte> bytes, ref int at)
     {
-        var length = 0;
-        for (; value >= 0x80; value >>= 7) destination[length++] = (byte)(value | 0x80);
-        destination[length] = (byte)value;
-        return length + 1;
+        for (; value >= 0x80; value >>= 7) bytes[at++] = (byte)(value | 0x80);
+        bytes[at++] = (byte)value;
     }
 
-    /// <summary>Reads the first value and returns its length. Returns 0 if the value is truncated or too long.</summary>
-    public static int Read(ReadOnlySpan<byte> bytes, out ulong value)
+    /// <summary>Reads a value and advances the position. It throws if the value is truncated.</summary>
+    public static ulong Read(ReadOnlySpan<byte> bytes, ref int at)
     {
-        value = 0;
-        for (var index = 0; index < Math.Min(bytes.Length, LengthMax); index++)
+        var value = 0UL;
+        for (var shift = 0; ; shift += 7)
         {
-            value |= (ulong)(bytes[index] & 0x7F) << (7 * index);
-            if (bytes[index] < 0x80) return index + 1;
+            var next = bytes[at++];
+            value |= (ulong)(next & 0x7F) << shift;
+            if (next < 0x80) return value;
         }
-
-        return 0;
     }
+
+    /// <summary>Returns true if the bytes start with a whole value.</summary>
+    public static bool CanRead(ReadOnlySpan<byte> bytes) => bytes[..Math.Min(bytes.Length, LengthMax)].ContainsAnyInRange((byte)0, (byte)0x7F);
 }

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Core.Windows.Samples;
@@ -107,22 +108,12 @@ internal sealed class SampleCodec(int width)
         for (var at = 0; at < bytes.Length;) Read(bytes, ref at, into);
     }
 
-    public static void WriteSigned(long value, Span<byte> bytes, ref int at)
-    {
-        var rest = (ulong)((value << 1) ^ (value >> 63));
-        for (; rest >= 0x80; rest >>= 7) bytes[at++] = (byte)(rest | 0x80);
-        bytes[at++] = (byte)rest;
-    }
+    public static void WriteSigned(long value, Span<byte> bytes, ref int at) => Varints.Write((ulong)((value << 1) ^ (value >> 63)), bytes, ref at);
 
     public static long ReadSigned(ReadOnlySpan<byte> bytes, ref int at)
     {
-        var value = 0UL;
-        for (var shift = 0; ; shift += 7)
-        {
-            var next = bytes[at++];
-            value |= (ulong)(next & 0x7F) << shift;
-            if (next < 0x80) return (long)(value >> 1) ^ -(long)(value & 1);
-        }
+        var value = Varints.Read(bytes, ref at);
+        return (long)(value >> 1) ^ -(long)(value & 1);
     }
 
     private static void WriteValue(double value, ref ColumnState previous, bool isFull, Span<byte> bytes, ref int at)

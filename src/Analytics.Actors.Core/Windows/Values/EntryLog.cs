@@ -21,15 +21,15 @@ internal struct EntryLog
     public readonly (long TimeMs, ReadOnlyMemory<byte> Item) Read(ref int offset)
     {
         var at = start + offset + 1;
-        ReadVarint(ref at);
+        Varints.Read(array, ref at);
         var timeMs = 0L;
         if (array![at++] == TimeTag)
         {
-            timeMs = (long)ReadVarint(ref at);
+            timeMs = (long)Varints.Read(array, ref at);
             at++;
         }
 
-        var length = (int)ReadVarint(ref at);
+        var length = (int)Varints.Read(array, ref at);
         offset = at + length - start;
         return (timeMs, new ReadOnlyMemory<byte>(array, at, length));
     }
@@ -71,15 +71,9 @@ internal struct EntryLog
         (array, end, start) = (target, end - start, 0);
     }
 
-    private readonly ulong ReadVarint(ref int at)
-    {
-        at += Varints.Read(array.AsSpan(at), out var value);
-        return value;
-    }
-
     private readonly void Write(byte tag, ulong varint, ref int at)
     {
         array![at++] = tag;
-        at += Varints.Write(varint, array.AsSpan(at));
+        Varints.Write(varint, array, ref at);
     }
 }

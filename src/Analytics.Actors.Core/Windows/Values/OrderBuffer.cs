@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Records.Binary;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Windows.Values;
@@ -35,12 +36,7 @@ internal struct OrderBuffer
         }
 
         array[length++] = Tag;
-        for (var rest = (uint)order.Length; ; rest >>= 7)
-        {
-            array[length++] = (byte)(rest < 0x80 ? rest : rest | 0x80);
-            if (rest < 0x80) break;
-        }
-
+        Varints.Write((uint)order.Length, array, ref length);
         order.CopyTo(array.AsSpan(length));
         length += order.Length;
         Count++;
@@ -74,16 +70,8 @@ internal struct OrderBuffer
     /// <summary>Removes and returns the first order.</summary>
     public static ReadOnlyMemory<byte> TakeFirst(ref ReadOnlyMemory<byte> orders)
     {
-        var span = orders.Span;
-        var size = 0;
         var at = 1;
-        for (var shift = 0; ; shift += 7)
-        {
-            var next = span[at++];
-            size |= (next & 0x7F) << shift;
-            if (next < 0x80) break;
-        }
-
+        var size = (int)Varints.Read(orders.Span, ref at);
         var order = orders.Slice(at, size);
         orders = orders[(at + size)..];
         return order;
