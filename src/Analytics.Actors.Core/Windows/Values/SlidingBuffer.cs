@@ -39,7 +39,7 @@ internal struct SlidingBuffer<T>
     private void Move(int before, int after)
     {
         var length = end - start;
-        var larger = new T[limit = checked(before + length + after + Math.Max(before + length, 4))];
+        var larger = new T[limit = checked(before + length + after + Math.Max((before + length) / 2, 4))];
         Span.CopyTo(larger.AsSpan(before));
         (array, start, end) = (larger, before, before + length);
     }
