@@ -114,6 +114,9 @@ internal sealed class GridFragment : InputFragment
         new(grid.Axis, grid.EndLocalMs, grid.Count,
             Array.IndexOf(names, name) is var index && index > Math.Max(0, keysAt) ? Column(index) : null);
 
+    /// <summary>Nests all fields in one object with the given name. Returns this fragment if the name is null.</summary>
+    public InputFragment NestUnder(string? name) => name is null ? this : new NestedFragment(name, this);
+
     private int CountFilledPeriods()
     {
         if (Array.Exists(grid.Single, IsComplete) || Array.Exists(grid.Keyed, IsComplete)) return 0;

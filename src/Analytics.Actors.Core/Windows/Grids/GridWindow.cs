@@ -5,7 +5,6 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Times;
-using Analytics.Actors.Core.Windows.Shaping;
 
 namespace Analytics.Actors.Core.Windows.Grids;
 

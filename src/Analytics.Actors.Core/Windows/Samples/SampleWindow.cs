@@ -5,7 +5,6 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows.Grids;
-using Analytics.Actors.Core.Windows.Shaping;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Windows.Samples;
