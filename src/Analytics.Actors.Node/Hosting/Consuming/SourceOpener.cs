@@ -64,6 +64,8 @@ internal sealed class SourceOpener : IAsyncDisposable
 
     // The partitions to open or reopen. A request is removed by its object reference, so a newer request for the same partition remains.
     private readonly ConcurrentDictionary<TopicPartition, object> unopened = [];
+
+    // Only the versions that an opening has named. Most versions change no routing, and keeping them would cost memory with every edit.
     private readonly ConcurrentDictionary<long, ShardSettings> known = [];
 
     // The partitions of keyed topics whose partition count differs from the shard count.
@@ -135,11 +137,10 @@ internal sealed class SourceOpener : IAsyncDisposable
         running = Task.Run(RunAsync);
     }
 
-    /// <summary>Replaces the source topics, and adds the routing rules of a configuration version.</summary>
+    /// <summary>Switches to the source topics of another configuration version.</summary>
     public void Use(ShardSettings newer, IReadOnlyList<SourceTopic> read)
     {
         settings = newer;
-        known[newer.ConfigurationVersion] = newer;
         topics = read.ToDictionary(topic => topic.Name, StringComparer.Ordinal);
         isAnyChanged = true;
         wake.Release();
@@ -421,12 +422,15 @@ internal sealed class SourceOpener : IAsyncDisposable
     private async Task LoadVersionAsync(long version)
     {
         if (known.ContainsKey(version)) return;
+        var current = settings;
         // Version 0 means that the store has no configuration version.
-        var pipeline = version == 0 ? settings.Pipeline : await versions.ReadOldAsync(version, stopping.Token).ConfigureAwait(false)
+        var pipeline = version == 0 || version == current.ConfigurationVersion ? current.Pipeline
+            : await versions.ReadOldAsync(version, stopping.Token).ConfigureAwait(false)
             ?? throw new ConfigurationRefusedException(
                 $"Records were decoded with configuration version {version}, which is not in the store. The store may have been restored from a backup. "
                 + "Apply that configuration again.");
-        known[version] = settings with { Pipeline = pipeline, ConfigurationVersion = version };
+        // The text and the tables can take megabytes, and splitting needs neither.
+        known[version] = current with { Pipeline = pipeline with { Text = "", Fleet = null }, ConfigurationVersion = version };
     }
 
     // Only the node that runs shard 0 commits the offsets to the consumer group.
