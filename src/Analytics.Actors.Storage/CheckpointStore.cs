@@ -86,6 +86,9 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
     public ValueTask<ConfigurationVersion?> ReadConfigurationAsync(long? number, CancellationToken cancellation) =>
         QueryAsync(session => ConfigQueries.ReadAsync(session, number), cancellation);
 
+    /// <summary>Returns the number of the current configuration version, or 0 if there is none.</summary>
+    public ValueTask<long> ReadConfigurationNumberAsync(CancellationToken cancellation) => QueryAsync(ConfigQueries.ReadNumberAsync, cancellation);
+
     public ValueTask<IReadOnlyList<ConfigurationVersion>> ListConfigurationsAsync(CancellationToken cancellation) =>
         QueryAsync(ConfigQueries.ListAsync, cancellation);
 

@@ -12,6 +12,9 @@ internal static class ConfigQueries
 {
     private const string Current = "SELECT coalesce(max(number), 0) FROM configuration";
 
+    public static async ValueTask<long> ReadNumberAsync(StoreSession session) =>
+        (await session.ReadAsync(Current, row => row.Integer(0)).ConfigureAwait(false)).Single();
+
     public static async ValueTask<ConfigurationVersion?> ReadAsync(StoreSession session, long? number) => (await session.ReadAsync(
         $"SELECT number, text, applied_by, applied_ms, comment, waves FROM configuration WHERE number = coalesce(nullif($1, 0), ({Current}))",
         row => new ConfigurationVersion(row.Integer(0), row.Text(1), row.Text(2), row.Integer(3), row.Text(4)) { HasExecutionPlans = row.Boolean(5) },
@@ -25,7 +28,7 @@ internal static class ConfigQueries
     public static async ValueTask<ConfigurationOutcome> ApplyAsync(StoreSession session, ConfigurationChange change)
     {
         session.Lock("SELECT 1 FROM store FOR NO KEY UPDATE");
-        var current = (await session.ReadAsync(Current, row => row.Integer(0)).ConfigureAwait(false)).Single();
+        var current = await ReadNumberAsync(session).ConfigureAwait(false);
         if (current != change.Expected) return new ConfigurationOutcome(false, current);
         if (change.Reroutes && current > 0) Reroute(session, current);
         session.Add(

@@ -6,6 +6,7 @@ using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Membership;
+using Analytics.Actors.Storage;
 
 namespace Analytics.Actors.Node.Hosting.Reconfiguration;
 
@@ -13,7 +14,7 @@ namespace Analytics.Actors.Node.Hosting.Reconfiguration;
 /// Polls for new configuration versions and passes them to the shards. It polls every two seconds and whenever a shard encounters a new version.
 /// </summary>
 internal sealed class ConfigurationWatcher(
-    ShardSettings first, ConfigurationVersions versions, ICheckpointStore store, ShardRouter shards, SettingsUpdater updater, NodeObserver observer)
+    ShardSettings first, ConfigurationVersions versions, CheckpointStore store, ShardRouter shards, SettingsUpdater updater, NodeObserver observer)
     : IAsyncDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
@@ -25,6 +26,9 @@ internal sealed class ConfigurationWatcher(
     private ShardSettings current = first;
     private long runningVersion = first.ConfigurationVersion;
     private volatile string? problem;
+
+    // The newest version while it is not active. Its text can take megabytes, so it is read only once.
+    private ConfigurationVersion? pending;
 
     /// <summary>The configuration version that all shards of this node run.</summary>
     public long RunningVersion => Interlocked.Read(ref runningVersion);
@@ -82,9 +86,10 @@ internal sealed class ConfigurationWatcher(
         // Do this first. A newer version may remain blocked for a long time, and outputs to a restored topic need not wait for it.
         if (await updater.RefreshTopicsAsync(stopping.Token).ConfigureAwait(false) is { } refreshed)
             shards.Post(new ConfigurationChanged(current = refreshed));
-        var stored = await store.ReadConfigurationAsync(null, stopping.Token).ConfigureAwait(false);
-        string? refused = null;
-        if (stored is not null && stored.Number > current.ConfigurationVersion) refused = await TakeOverAsync(stored).ConfigureAwait(false);
+        var newest = await store.ReadConfigurationNumberAsync(stopping.Token).ConfigureAwait(false);
+        if (newest > (pending?.Number ?? current.ConfigurationVersion))
+            pending = await store.ReadConfigurationAsync(newest, stopping.Token).ConfigureAwait(false);
+        var refused = pending is null ? null : await TakeOverAsync(pending).ConfigureAwait(false);
         // Every poll checks the version again, so log each reason only once.
         if (refused is not null && refused != problem) observer.Warn(refused);
         problem = refused;
@@ -109,7 +114,7 @@ internal sealed class ConfigurationWatcher(
 
         var settings = await updater.ApplyAsync(stored.Number, pipeline, stopping.Token).ConfigureAwait(false);
         shards.Post(new ConfigurationChanged(settings));
-        current = settings;
+        (current, pending) = (settings, null);
         observer.ConfigurationTakenOver(stored);
         return null;
     }
