@@ -39,6 +39,8 @@ internal sealed class ModuleSupervisor(string node, ISupervisorHost host)
     /// <inheritdoc cref="SupervisedModule.Skip"/>
     public bool Skip(string module, long nowMs) => Of(module).Skip(nowMs);
 
+    public CodeStatus StatusOf(string module) => modules.GetValueOrDefault(module)?.Status ?? default;
+
     public void TimePassed(long nowMs)
     {
         foreach (var module in modules.Values) module.Advance(nowMs);

@@ -24,11 +24,12 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
     private readonly List<Failure> withheld = [];
     private readonly OutageEvidence evidence = new(name, node, host);
     private readonly ProbeRunner probes = new(host);
+    private readonly CodeVerdict verdict = new();
     private Suspension? suspension;
 
     // The running calls whose failure would be evidence.
     private int witnesses;
-    private long maxPauseMs, lingerUntilMs, lastSuccessStartMs = long.MinValue;
+    private long maxPauseMs, lingerUntilMs, repeatedCalls, failedCalls, lastSuccessStartMs = long.MinValue;
 
     // Set while the evidence is sufficient, but the control call may still refute it.
     private long? checkingSinceMs;
@@ -41,6 +42,8 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
     private sealed record Failure(ModuleCall Call, CallOutcome Outcome, bool Releases, long StartedMs);
 
     public FailureAccount Account { get; } = new(name, host);
+
+    public CodeStatus Status => new(verdict.HasWorked, verdict.Failure, repeatedCalls, failedCalls);
 
     private bool MaySuspend => maxPauseMs > 0 && !isSkipping;
 
@@ -117,10 +120,12 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
         {
             host.Cancel(running.Keys.ToHashSet<ModuleCall>(ReferenceEqualityComparer.Instance));
             foreach (var call in running.Keys) host.Post(new CallReturned(call.Id, CallOutcome.Deferred, true));
+            repeatedCalls += running.Count;
             Forget(_ => true);
         }
 
         host.Withdraw(name);
+        verdict.Replaced();
         (hasUnprovenCode, checkingSinceMs, probes.Control) = (true, null, null);
         ExcuseRunning(Excuse.OldCode);
         DeferWithheld(_ => true);
@@ -226,7 +231,12 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
             return;
         }
 
-        if (suspension is not null && outcome.Kind != CallOutcomeKind.Deferred) AddEvidence(call, outcome, nowMs);
+        if (suspension is not null && outcome.Kind != CallOutcomeKind.Deferred)
+        {
+            AddEvidence(call, outcome, nowMs);
+            verdict.ProbeFailed(lastError);
+        }
+
         if (kind != ProbeKind.Control) return;
         (probes.Control, checkingSinceMs) = (null, null);
         if (suspension is not null) DeferWithheld(_ => true);
@@ -238,6 +248,7 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
         probes.Succeeded(call, kind is ProbeKind.Newest or ProbeKind.Control ? Math.Max(call.RecordMs, evidence.NewestRecordMs) : call.RecordMs, nowMs);
         if (suspension is not null) Resume(SuspensionEnd.Success, restoresAttempts: checkingSinceMs is null, nowMs);
         Account.Succeeded(nowMs);
+        verdict.Succeeded();
         (isSkipping, hasUnprovenCode, checkingSinceMs) = (false, false, null);
         evidence.Clear(nowMs);
         if (withheld.Count > 0) Confirm(startedMs, nowMs);
@@ -247,6 +258,7 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
     private Suspension Suspend(long nowMs)
     {
         suspension = new Suspension(name, host, nowMs);
+        verdict.Suspended(lastError, isConfirmed: checkingSinceMs is null);
         host.Post(new ModuleSuspended(name));
         host.Report(new SuspensionBegan(name, lastError));
         Account.BlameOutage(nowMs);
@@ -302,6 +314,8 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
 
     private void Post(Failure failure, CallOutcome outcome)
     {
+        if (outcome.Kind == CallOutcomeKind.Deferred || !IsFinal(failure)) repeatedCalls++;
+        else failedCalls++;
         if (!failure.Releases) stuck.Add(failure.Call);
         host.Post(new CallReturned(failure.Call.Id, outcome, failure.Releases));
     }

@@ -13,6 +13,9 @@ internal sealed class SimulatedPool : ISupervisorHost
     private readonly int workers;
     private readonly List<ModuleCall> queued = [];
     private readonly List<ModuleCall> running = [];
+
+    // The time of each module's last reload, and whether a call that started afterwards has failed or succeeded.
+    private readonly Dictionary<string, (long SinceMs, bool HasFailed, bool HasWorked)> codes = [];
     private long wakeMs = long.MaxValue;
 
     public SimulatedPool(SimulatedProcess process, OutageRun run)
@@ -46,6 +49,8 @@ internal sealed class SimulatedPool : ISupervisorHost
         foreach (var call in running.Where(call => call.Module.Name == module).ToList()) Vacate(call);
         EndQueued(call => call.Module.Name == module);
         if (!process.Cluster.Bug.IgnoresReloads) Supervisor.CodeReplaced(module, World.NowMs);
+        codes[module] = (World.NowMs, false, false);
+        CheckVerdict(module);
     }
 
     public void Post(NodeMessage message)
@@ -110,15 +115,29 @@ internal sealed class SimulatedPool : ISupervisorHost
             + $"record {call.RecordMs - World.StartMs}, attempt {call.Id.Attempt}: {outcome.Kind} {outcome.Reason}");
         var isTimeout = outcome.Kind == CallOutcomeKind.Timeout;
         var takesMs = isTimeout ? OutageWorkload.CallTimeoutMs : World.Between(1, 20);
+        var startedMs = World.NowMs;
         World.After(takesMs, () => process.Post(() =>
         {
             run.Observe(process, call, outcome);
             if (!isTimeout) Vacate(call);
+            if (codes.GetValueOrDefault(call.Module.Name) is var code && startedMs >= code.SinceMs)
+                codes[call.Module.Name] = outcome.IsSuccess ? code with { HasWorked = true } : code with { HasFailed = true };
             Supervisor.Returned(call, outcome with { DurationMs = takesMs }, !isTimeout, World.NowMs);
+            CheckVerdict(call.Module.Name);
             // A pool replaces a worker that does not stop.
             if (isTimeout) World.After(stopsAfterMs ?? 100, () => process.Post(() => Stop(call, isReleased: stopsAfterMs is not null)));
             Dispatch();
         }));
+    }
+
+    // The invariant fair-verdict. An automatic rollback depends on this status.
+    private void CheckVerdict(string module)
+    {
+        var (code, status) = (codes.GetValueOrDefault(module), Supervisor.StatusOf(module));
+        var isBlamed = process.Cluster.Bug.BlamesEverySuspension
+            ? Supervisor.Outages(World.NowMs).Any(outage => outage.Module == module && outage.IsSuspended) : status.Failure is not null;
+        if (isBlamed && !code.HasFailed) Checkers.Report(new Finding($"{process.Name} blames code of {module} that has not failed"));
+        if (status.HasWorked && !code.HasWorked) Checkers.Report(new Finding($"{process.Name} trusts code of {module} that has not worked"));
     }
 
     private void Stop(ModuleCall call, bool isReleased)

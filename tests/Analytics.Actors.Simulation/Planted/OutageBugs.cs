@@ -46,6 +46,7 @@ internal static class OutageBugs
             effect => effect is ReportHeldCalls held ? held with { HasWorked = true } : effect),
         () => new("no-account", "outage-transparent: the calls that fail after maxPause are reported") { ReportsNoOutages = true },
         () => new("old-code-blocks", "outage-transparent: no call waits for withdrawn code") { IgnoresReloads = true },
+        () => new("blame-new-code", "fair-verdict: new code is not blamed for the suspension of earlier code") { BlamesEverySuspension = true },
     ];
 
     private static Func<PlantedBug> InEffects(string name, string breaks, Func<NodeEffect, NodeEffect?> change) =>

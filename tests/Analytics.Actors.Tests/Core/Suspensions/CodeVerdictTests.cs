@@ -1,0 +1,59 @@
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Suspensions;
+
+namespace Analytics.Actors.Tests.Core.Suspensions;
+
+public sealed class CodeVerdictTests
+{
+    private static readonly CallOutcome Success = CallOutcome.Of(ModuleResult.NoResult("none"));
+
+    private readonly SupervisorBench bench = new();
+
+    private CodeStatus Status => bench.Supervisor.StatusOf("m");
+
+    [Fact]
+    public void A_suspension_blames_the_code_until_a_call_succeeds()
+    {
+        bench.Fail("A", "B", "C");
+        Status.ShouldBe(new CodeStatus(false, "down", RepeatedCalls: 3, FailedCalls: 0));
+        (bench.Offer, bench.ProbeOutcome) = (_ => bench.NewCall("A"), Success);
+        bench.Advance(3_000);
+        Status.ShouldBe(new CodeStatus(true, null, 3, 0));
+    }
+
+    [Fact]
+    public void Code_that_replaces_suspended_code_is_blamed_after_two_failed_probes()
+    {
+        bench.Fail("A", "B", "C");
+        bench.Supervisor.CodeReplaced("m", bench.NowMs);
+        (bench.Offer, bench.ProbeOutcome) = (_ => bench.NewCall("A"), CoreNode.Error("still down"));
+        while (bench.Started.Count < 2)
+        {
+            Status.Failure.ShouldBeNull();
+            bench.Advance(10);
+        }
+
+        Status.Failure.ShouldBe("still down");
+    }
+
+    [Theory]
+    [InlineData(true, null)]
+    [InlineData(false, "down")]
+    public void A_slow_control_call_decides_whether_the_code_is_blamed(bool succeeds, string? failure)
+    {
+        bench.End(bench.Begin("Good"), Success);
+        bench.Fail("A", "B", "C");
+        bench.Advance(2_000);
+        (bench.IsSuspended, Status.Failure).ShouldBe((true, null));
+        bench.End(bench.Started[0].Call, succeeds ? Success : CoreNode.Error("down"));
+        (Status.Failure, Status.FailedCalls).ShouldBe((failure, 0));
+    }
+
+    [Fact]
+    public void One_bad_station_counts_as_a_failed_call_and_blames_no_code()
+    {
+        bench.Fail("A");
+        bench.End(bench.Begin("B"), Success);
+        Status.ShouldBe(new CodeStatus(true, null, RepeatedCalls: 0, FailedCalls: 1));
+    }
+}
