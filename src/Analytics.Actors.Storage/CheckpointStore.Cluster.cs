@@ -57,11 +57,5 @@ partial class CheckpointStore
     private ValueTask<T> WriteClusterAsync<T>(Func<StoreSession, ValueTask<T>> work, CancellationToken cancellation) =>
         ChangeAsync(work, cancellation, WriteKind.Nodes);
 
-    private async ValueTask WriteClusterAsync(Action<StoreSession> work, CancellationToken cancellation) => await WriteClusterAsync(
-        session =>
-        {
-            work(session);
-            return ValueTask.FromResult(true);
-        },
-        cancellation).ConfigureAwait(false);
+    private ValueTask WriteClusterAsync(Action<StoreSession> work, CancellationToken cancellation) => ChangeAsync(work, cancellation, WriteKind.Nodes);
 }

@@ -14,12 +14,8 @@ partial class CheckpointStore
     /// Replaces the stored text of a target. The write has no fence: if a former sender delivers a late message, the store must describe
     /// that message, so that the next comparison corrects it.
     /// </summary>
-    public async ValueTask WriteNotifiedAsync(string target, string text, CancellationToken cancellation) => await ChangeAsync(
-        session =>
-        {
-            session.Add("INSERT INTO routing_rule (name, rule) VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET rule = excluded.rule",
-                NotifiedPrefix + target, text);
-            return ValueTask.FromResult(true);
-        },
-        cancellation).ConfigureAwait(false);
+    public ValueTask WriteNotifiedAsync(string target, string text, CancellationToken cancellation) => ChangeAsync(
+        session => session.Add(
+            "INSERT INTO routing_rule (name, rule) VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET rule = excluded.rule", NotifiedPrefix + target, text),
+        cancellation);
 }

@@ -239,6 +239,14 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
         return await IdempotentAsync(kind, work, cancellation).ConfigureAwait(false);
     }
 
+    private async ValueTask ChangeAsync(Action<StoreSession> work, CancellationToken cancellation, WriteKind kind = WriteKind.Other) => await ChangeAsync(
+        session =>
+        {
+            work(session);
+            return ValueTask.FromResult(true);
+        },
+        cancellation, kind).ConfigureAwait(false);
+
     private void RequireOpen()
     {
         if (shardCount == 0) throw new InvalidOperationException("The store is not open. Call OpenAsync first.");

@@ -10,24 +10,25 @@ namespace Analytics.Actors.Storage;
 /// </summary>
 internal static class ConfigQueries
 {
+    public const string Lock = "SELECT 1 FROM store FOR NO KEY UPDATE";
+
     private const string Current = "SELECT coalesce(max(number), 0) FROM configuration";
 
     public static async ValueTask<long> ReadNumberAsync(StoreSession session) =>
         (await session.ReadAsync(Current, row => row.Integer(0)).ConfigureAwait(false)).Single();
 
-    public static async ValueTask<ConfigurationVersion?> ReadAsync(StoreSession session, long? number) => (await session.ReadAsync(
-        $"SELECT number, text, applied_by, applied_ms, comment, waves FROM configuration WHERE number = coalesce(nullif($1, 0), ({Current}))",
-        row => new ConfigurationVersion(row.Integer(0), row.Text(1), row.Text(2), row.Integer(3), row.Text(4)) { HasExecutionPlans = row.Boolean(5) },
-        number ?? 0L).ConfigureAwait(false)).SingleOrDefault();
+    public static async ValueTask<ConfigurationVersion?> ReadAsync(StoreSession session, long? number) =>
+        await session.ReadAsync($"{Select("text")} WHERE number = coalesce(nullif($1, 0), ({Current}))", VersionOf, number ?? 0L)
+            .ConfigureAwait(false) is [var version]
+            ? version with { Deployment = await DeploymentQueries.ReadAsync(session, version.Number).ConfigureAwait(false) }
+            : null;
 
-    public static async ValueTask<IReadOnlyList<ConfigurationVersion>> ListAsync(StoreSession session) => await session.ReadAsync(
-        "SELECT number, applied_by, applied_ms, comment, waves FROM configuration ORDER BY number DESC",
-        row => new ConfigurationVersion(row.Integer(0), "", row.Text(1), row.Integer(2),
-            row.Text(3)) { HasExecutionPlans = row.Boolean(4) }).ConfigureAwait(false);
+    public static async ValueTask<IReadOnlyList<ConfigurationVersion>> ListAsync(StoreSession session) =>
+        await session.ReadAsync($"{Select("''")} ORDER BY number DESC", VersionOf).ConfigureAwait(false);
 
     public static async ValueTask<ConfigurationOutcome> ApplyAsync(StoreSession session, ConfigurationChange change)
     {
-        session.Lock("SELECT 1 FROM store FOR NO KEY UPDATE");
+        session.Lock(Lock);
         var current = await ReadNumberAsync(session).ConfigureAwait(false);
         if (current != change.Expected) return new ConfigurationOutcome(false, current);
         if (change.Reroutes && current > 0) Reroute(session, current);
@@ -64,6 +65,12 @@ internal static class ConfigQueries
         return [.. sources.Select(source => new SourceRules(
             new TopicPartition(source.Topic, source.Partition), source.Incarnation, [.. rules[source].OrderBy(from => from.Version)]))];
     }
+
+    private static string Select(string text) =>
+        $"SELECT number, {text}, applied_by, applied_ms, comment, waves, coalesce(summary, '') FROM configuration LEFT JOIN deployment ON version = number";
+
+    private static ConfigurationVersion VersionOf(ISqlRow row) =>
+        new(row.Integer(0), row.Text(1), row.Text(2), row.Integer(3), row.Text(4)) { HasExecutionPlans = row.Boolean(5), CodeChange = row.Text(6) };
 
     private static void Reroute(StoreSession session, long current)
     {

@@ -58,6 +58,9 @@ internal static class MembershipQueries
     public static async ValueTask<bool> IsUpgradeCompleteAsync(StoreSession session) =>
         (await session.ReadAsync(NodesBefore(Migrations.CallRows, session), row => row.Text(0)).ConfigureAwait(false)).Count == 0;
 
+    public static ValueTask<List<string>> ReadNodesWithoutDeploymentsAsync(StoreSession session) =>
+        session.ReadAsync($"{NodesBefore(Migrations.Deployments, session)} ORDER BY node", row => row.Text(0));
+
     private static string NodesBefore(int schema, StoreSession session) =>
         $"SELECT node FROM cluster_node WHERE supported_schema < {schema} AND {Alive(session, EarlierNodeGraceMs)}";
 

@@ -332,6 +332,51 @@ internal static class Migrations
             // later, the constraint rejects its takeover. Any later migration that raises the epochs must therefore raise call_epoch too.
             // Groups of outcomes (BatchOutcome.others) wait for the same condition.
             Sql: "ALTER TABLE shard ADD COLUMN call_epoch Long CONSTRAINT upgrade_this_node_to_read_call_rows CHECK (call_epoch = epoch);"),
+        new(16, "deployments",
+            // A deployment applies to its configuration version and to all later ones, up to the next deployment. An empty archive stands for
+            // the folders of the nodes. No deployment is stored while a node with a lower supported_schema is alive.
+            Sql: """
+                CREATE TABLE deployment (
+                    version  Long PRIMARY KEY,
+                    archive  Name NOT NULL,
+                    origin   Long NOT NULL,
+                    summary  Text NOT NULL
+                );
+
+                CREATE TABLE restored_code (
+                    version  Long NOT NULL,
+                    module   Name NOT NULL,
+                    archive  Name NOT NULL,
+                    notice   Text NOT NULL,
+                    PRIMARY KEY (version, module)
+                ) WITHOUT ROWID;
+
+                CREATE TABLE code_trial (
+                    module            Name    PRIMARY KEY,
+                    version           Long    NOT NULL,
+                    has_previous      Boolean NOT NULL,
+                    previous_archive  Name    NOT NULL,
+                    has_worked        Boolean NOT NULL,
+                    started_ms        Long    NOT NULL
+                ) WITHOUT ROWID;
+
+                CREATE TABLE code_archive (
+                    hash           Name    PRIMARY KEY,
+                    chunks         Integer NOT NULL,
+                    kept_until_ms  Long    NOT NULL
+                ) WITHOUT ROWID;
+
+                CREATE TABLE code_chunk (
+                    hash    Name    NOT NULL,
+                    number  Integer NOT NULL,
+                    bytes   Bytes   NOT NULL,
+                    PRIMARY KEY (hash, number)
+                );
+                """)
+        {
+            // The chunks are already compressed.
+            PostgreSqlSuffix = "ALTER TABLE code_chunk ALTER COLUMN bytes SET STORAGE EXTERNAL;",
+        },
     ];
 
     /// <summary>The first schema version that records previous store ids.</summary>
@@ -353,6 +398,9 @@ internal static class Migrations
 
     /// <summary>The first schema version in which pending calls have rows of their own.</summary>
     public const int CallRows = 15;
+
+    /// <summary>The first schema version with deployed code.</summary>
+    public const int Deployments = 16;
 
     /// <summary>The schema version that this binary reads and writes.</summary>
     public static int Latest => All[^1].Number;

@@ -1,3 +1,5 @@
+using Analytics.Actors.Core.Pipeline;
+
 namespace Analytics.Actors.Core.Checkpoints;
 
 /// <summary>
@@ -36,6 +38,12 @@ internal sealed record ConfigurationVersion(long Number, string Text, string By,
 {
     /// <summary>False if the version was applied by a release that passed results between modules through Kafka.</summary>
     public bool HasExecutionPlans { get; init; } = true;
+
+    /// <summary>The code of the modules. A listing does not have it.</summary>
+    public Deployment Deployment { get; init; } = Deployment.None;
+
+    /// <summary>Describes how this version changed the deployed code. Empty if it did not.</summary>
+    public string CodeChange { get; init; } = "";
 }
 
 /// <summary>A request to store a new configuration version.</summary>

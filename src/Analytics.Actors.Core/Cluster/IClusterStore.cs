@@ -106,8 +106,8 @@ internal sealed record NodeRow(NodeEntry Entry, long AgeMs, string Removed = "",
 internal readonly record struct ShardOwnerRow(ShardId Shard, string Owner, Epoch Epoch, bool IsReleased);
 
 /// <summary>An entry in the cluster's event log. Kinds are persisted as text and must not be renamed.</summary>
-/// <param name="Kind">One of joined, leaving, left, down, vanished, takenOver, released, lost, fenced, gap, configuration, suspended, resumed,
-/// callsLost and steered (an operator command).</param>
+/// <param name="Kind">One of joined, leaving, left, down, vanished, takenOver, released, lost, fenced, gap, configuration, deployed, rolledBack,
+/// suspended, resumed, callsLost and steered (an operator command).</param>
 /// <param name="Node">The node that the event concerns or that reports it.</param>
 /// <param name="Shard">Null if the event concerns no shard.</param>
 /// <param name="DurationMs">The duration of a handover, or null. For takenOver it runs from assignment to reading, for released from revocation to

@@ -13,6 +13,9 @@ internal sealed partial record ModuleCode(ModuleLanguage Language, string Locati
 {
     public const string Form = "\"python:PACKAGE.MODULE:FUNCTION\" or \"csharp:FILE.dll#NAMESPACE.TYPE\", located in a folder that the node allows";
 
+    /// <summary>The folder of the unpacked archive, if the code is deployed. Only a node's module loader sets it.</summary>
+    public string? DeployedFolder { get; init; }
+
     /// <summary>Parses a code location. Returns null if the text does not match <see cref="Form"/>.</summary>
     public static ModuleCode? TryParse(string text)
     {

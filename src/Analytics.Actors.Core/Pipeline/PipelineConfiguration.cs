@@ -11,6 +11,9 @@ internal sealed record PipelineConfiguration
     /// <summary>The original text of the pipeline file.</summary>
     public string Text { get; init; } = "";
 
+    /// <summary>Where the code of the modules comes from. Only a pipeline from the store has deployed code.</summary>
+    public Deployment Deployment { get; init; } = Deployment.None;
+
     /// <summary>Values in the file that are valid but probably unintended.</summary>
     public IReadOnlyList<ConfigurationProblem> Warnings { get; init; } = [];
 

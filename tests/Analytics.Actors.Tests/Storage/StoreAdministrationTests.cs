@@ -10,7 +10,7 @@ using Npgsql;
 namespace Analytics.Actors.Tests.Storage;
 
 /// <summary>Tests the administration of any kind of store: describing its content, and assigning a new id after a backup was restored.</summary>
-public abstract class StoreAdministrationTests : IAsyncLifetime
+public abstract partial class StoreAdministrationTests : IAsyncLifetime
 {
     private static readonly ShardId Zero = new(0), One = new(1);
     private static readonly TopicPartition Results = new("analytics.batch-results", 1), Upload = new("MODULE-OUTPUT-PV_PREDICTION", 0);
