@@ -5,11 +5,12 @@ using Analytics.Actors.Core.Configuration;
 
 namespace Analytics.Actors.Node.Configuration;
 
-/// <summary>The access level of an API caller: read-only, or read and administer.</summary>
+/// <summary>The access level of an API caller. Each level includes the lower ones.</summary>
 internal enum Right
 {
     Read = 1,
     Admin = 2,
+    Deploy = 3,
 }
 
 /// <summary>An API bearer token from the configuration. Only the hash is stored, so the token can never be printed.</summary>
@@ -119,19 +120,19 @@ internal sealed record AccessOptions
         if (ClusterCa is not null) yield return ("cluster.ca", ClusterCa);
     }
 
-    public static string Name(Right right) => right == Right.Admin ? "steer" : "read";
+    public static string Name(Right right) => right switch { Right.Deploy => "deploy", Right.Admin => "steer", _ => "read" };
 
     private static List<AccessToken> ReadTokens(ConfigurationObject http)
     {
         List<AccessToken> tokens = [];
         foreach (var entry in http.Find("tokens")?.List(
-            "a list of tokens, [{\"name\": NAME, \"token\" or \"tokenFile\": TOKEN, \"rights\": \"read\" or \"steer\"}]") ?? [])
+            "a list of tokens, [{\"name\": NAME, \"token\" or \"tokenFile\": TOKEN, \"rights\": \"read\", \"steer\" or \"deploy\"}]") ?? [])
         {
             if (entry.Section() is not { } section) continue;
             var name = section.Find("name");
             if (name is null) section.ReportMissing("name", "must be the name that identifies the token's user in the audit log");
             var rights = section.Find("rights");
-            if (rights is null) section.ReportMissing("rights", "must be \"read\" or \"steer\"");
+            if (rights is null) section.ReportMissing("rights", "must be \"read\", \"steer\" or \"deploy\"");
             if (!section.Has("token") && !section.Has("tokenFile"))
                 section.ReportMissing("token", $"must be {TokenForm}, or set \"tokenFile\" to a file that contains the token");
             var token = ReadToken(section);
@@ -194,5 +195,5 @@ internal sealed record AccessOptions
         }
     }
 
-    private static Right? ReadRight(ConfigurationValue? value) => value?.Choice(("read", Right.Read), ("steer", Right.Admin));
+    private static Right? ReadRight(ConfigurationValue? value) => value?.Choice(("read", Right.Read), ("steer", Right.Admin), ("deploy", Right.Deploy));
 }

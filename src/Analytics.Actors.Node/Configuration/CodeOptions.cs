@@ -22,6 +22,9 @@ internal sealed record CodeOptions
     /// <summary>The environment variables that module settings may reference as <c>${NAME}</c>.</summary>
     public IReadOnlyList<string> Variables { get; init; } = [];
 
+    /// <summary>True if the node accepts and runs the code that callers with the right <c>deploy</c> upload.</summary>
+    public bool Deploy { get; init; }
+
     /// <summary>
     /// Returns the allowlist for a user who runs a pipeline without a node configuration. It allows the module folder beside the pipeline file.
     /// </summary>
@@ -43,6 +46,7 @@ internal sealed record CodeOptions
                 ? [.. pythons.Select(python => python.Text.Contains('/', StringComparison.Ordinal) ? Under(python.Text, python.IsOutside) : python.Text)]
                 : defaults.Pythons,
             Variables = Texts(section, "variables", "name") is { } variables ? [.. variables.Select(variable => variable.Text)] : defaults.Variables,
+            Deploy = section.Find("deploy")?.Flag() ?? false,
         };
         section.Close();
         return options;
@@ -53,6 +57,7 @@ internal sealed record CodeOptions
     internal IEnumerable<(string Path, string Value)> Describe() =>
     [
         ("code.folders", string.Join(',', Folders)), ("code.pythons", string.Join(',', Pythons)), ("code.variables", string.Join(',', Variables)),
+        ("code.deploy", Deploy ? "true" : "false"),
     ];
 
     // The file has a list. An override has a list or a comma-separated string.

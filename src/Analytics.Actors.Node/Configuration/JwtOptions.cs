@@ -18,8 +18,12 @@ internal sealed record JwtOptions(
 
     public const string DefaultRead = "analytics:read";
     public const string DefaultAdmin = "analytics:steer";
+    public const string DefaultDeploy = "analytics:deploy";
 
-    private static readonly string[] Keys = ["issuer", "audience", "key", "keyFile", "jwks", "claim", "read", "steer"];
+    private static readonly string[] Keys = ["issuer", "audience", "key", "keyFile", "jwks", "claim", "read", "steer", "deploy"];
+
+    /// <summary>The claim value that grants the right to deploy code, or null if no value does.</summary>
+    public string? DeployValue { get; init; }
 
     /// <summary>Returns whether the JWKS location is a URL instead of a file path.</summary>
     public static bool IsAddress(string jwks) =>
@@ -40,10 +44,14 @@ internal sealed record JwtOptions(
         var read = Value(section, "read") ?? DefaultRead;
         var admin = Value(section, "steer") ?? DefaultAdmin;
         section.Forbid("steer", read == admin, "must differ from \"read\"");
+        var deploy = Value(section, "deploy") ?? DefaultDeploy;
+        // An existing configuration may use the default value for a lower right, which must not gain this one.
+        var isTaken = deploy == read || deploy == admin;
+        section.Forbid("deploy", isTaken, "must differ from \"read\" and \"steer\"");
         section.Close();
         return issuer is null || audience is null || (key is null && jwks is null)
             ? null
-            : new JwtOptions(issuer, audience, key, jwks, claim is null ? DefaultClaims : [claim], read, admin);
+            : new JwtOptions(issuer, audience, key, jwks, claim is null ? DefaultClaims : [claim], read, admin) { DeployValue = isTaken ? null : deploy };
     }
 
     internal IEnumerable<(string Path, string Value)> Describe() =>
@@ -51,6 +59,7 @@ internal sealed record JwtOptions(
         ("http.jwt.issuer", Issuer), ("http.jwt.audience", Audience),
         Key is null ? ("http.jwt.jwks", Jwks ?? "") : ("http.jwt.key", Secrets.Masked),
         ("http.jwt.claim", string.Join(" or ", Claims)), ("http.jwt.read", ReadValue), ("http.jwt.steer", AdminValue),
+        ("http.jwt.deploy", DeployValue ?? ""),
     ];
 
     private static string? Required(ConfigurationObject section, string key, string what)

@@ -7,6 +7,7 @@ using Analytics.Actors.Node.Hosting.Producing;
 using Analytics.Actors.Node.LogEvents;
 using Analytics.Actors.Node.Logging;
 using Analytics.Actors.Node.Modules;
+using Analytics.Actors.Node.Modules.Archives;
 using Microsoft.Extensions.Logging;
 
 namespace Analytics.Actors.Node.Hosting;
@@ -25,7 +26,9 @@ internal sealed class NodeContext
         dependencies.Logging.AddProvider(Log);
         Logger = dependencies.Logging.CreateLogger("Analytics.Actors.Node");
         Observer = new NodeObserver(Logger, dependencies.Pipeline, dependencies.Time, options.NodeId);
-        Modules = new NodeModules(new ModuleLoader(options.Code, options.WorkersOf, Logger, Observer.Warn, dependencies.Time), dependencies, Logger);
+        Archives = new CodeCache(options.Code.Deploy, dependencies.Store, dependencies.Time);
+        var loader = new ModuleLoader(options.Code, options.WorkersOf, Logger, Observer.Warn, dependencies.Time) { Archives = Archives };
+        Modules = new NodeModules(loader, Archives, dependencies, Logger);
         var kafkaLogger = dependencies.Logging.CreateLogger("Analytics.Actors.Kafka");
         KafkaLog = kafkaLogger.ForwardKafkaEntry;
         OutputTopics = new OutputTopics(options.Group, dependencies.Kafka, KafkaLog);
@@ -44,6 +47,7 @@ internal sealed class NodeContext
     public ILogger Logger { get; }
     public ClientLog KafkaLog { get; }
     public NodeObserver Observer { get; }
+    public CodeCache Archives { get; }
     public NodeModules Modules { get; }
     public OutputTopics OutputTopics { get; }
     public MissingTopics MissingTopics { get; }

@@ -54,7 +54,9 @@ internal sealed class NodeFacade(NodeHost host) : IShardAccess, IModuleAccess, I
         host.Running is { } running ? await running.PendingCallsAsync().ConfigureAwait(false) : default;
 
     public async Task<IReadOnlyList<(string Module, string Problem)>> CheckCodeAsync(string pipelineText, bool prepares = false) =>
-        Options.Roles.Shard ? await Modules.CheckAsync(pipelineText, prepares).ConfigureAwait(false) : [];
+        !Options.Roles.Shard ? [] : (await Modules.CheckAsync(
+            pipelineText, host.Connections is null ? Deployment.None : await context.Dependencies.Store.ReadDeploymentAsync(default).ConfigureAwait(false),
+            prepares, default).ConfigureAwait(false)).Problems;
 
     public async Task<string?> ReloadModuleAsync(string module, string by) =>
         Calls is { } pool ? await Modules.ReloadAsync(module, by, pool).ConfigureAwait(false) : Options.Roles.Shard

@@ -12,6 +12,7 @@ using Analytics.Actors.Node.History.Feed;
 using Analytics.Actors.Node.Hosting.Administration;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Node.Hosting.Consuming;
+using Analytics.Actors.Node.Hosting.Deployments;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Hosting.Producing;
@@ -64,6 +65,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
             await Task.Run(outputs.Prepare, CancellationToken.None).ConfigureAwait(false);
             if (options.Roles.Shard)
             {
+                await context.Archives.FetchAsync(pipeline.Deployment, cancellation).ConfigureAwait(false);
                 pool = CreatePool(pipeline);
                 RequireCodeForResharding(pipeline);
             }
@@ -93,6 +95,8 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
     {
         var updater = new SettingsUpdater(context, settings, outputs, pool, sources?.Opener, TopicsToRead);
         var watcher = new ConfigurationWatcher(settings.Value, versions, dependencies.Store, router, updater, context.Observer);
+        var configurations = new ConfigurationService(context, connections, watcher, versions);
+        pool?.Suspended += watcher.Refresh;
         var isolation = new IsolationHub(router.ExecutorCount, (executor, message) => router.MailboxOf(executor).Post(message));
         var targets = new EffectTargets(dependencies.Store, outputs, sources?.Hub, pool, isolation, connections.Membership, watcher);
         var executors = new ShardExecutors(
@@ -110,7 +114,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
             Progress = sources is null ? ReadProgress.None : new ReadProgress(router, sources.Hub.Consumers, sources.Opener, () => settings.Value),
             ConfigurationWatcher = watcher,
             Admin = new AdminServices(
-                new ConfigurationService(context, connections, watcher, versions),
+                configurations, new DeploymentService(context, configurations, watcher),
                 new PositionSetter(settings, dependencies.Store, connections.Lookup, sources?.Opener, dependencies.Time),
                 new DeadLetterService(options.NodeId, connections.Store.ShardsEver, settings, router, dependencies.Store, dependencies.Time, context.Logger),
                 new StationService(options, router, dependencies.Store, dependencies.Time)),
@@ -124,7 +128,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         node.Executors.Start();
         node.Watchdog.Start();
         node.Sources?.Opener.Start(node.Sources.Hub);
-        node.ConfigurationWatcher.Start();
+        node.ConfigurationWatcher.Start(new AutomaticRollback(context, node.Calls, node.Admin.Configurations).ReviewAsync);
         if (!dependencies.AlignsShards) connections.Membership.Extend(node.History);
         return node;
     }

@@ -4,6 +4,7 @@ using Analytics.Actors.Node.History;
 using Analytics.Actors.Node.Hosting.Administration;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Node.Hosting.Consuming;
+using Analytics.Actors.Node.Hosting.Deployments;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Hosting.Producing;
@@ -80,4 +81,5 @@ internal sealed class RunningNode(CurrentSettings settings, NodeObserver observe
 internal sealed record SourceReaders(SourceOpener Opener, SourceHub Hub);
 
 /// <summary>The services that execute the commands of operators.</summary>
-internal sealed record AdminServices(ConfigurationService Configurations, PositionSetter Positions, DeadLetterService DeadLetters, StationService Stations);
+internal sealed record AdminServices(
+    ConfigurationService Configurations, DeploymentService Deployments, PositionSetter Positions, DeadLetterService DeadLetters, StationService Stations);

@@ -60,4 +60,7 @@ internal static partial class ModuleLogEvents
 
     [LoggerMessage(305, LogLevel.Error, "CallsLost: Module {Module}: {Text}", EventName = "CallsLost")]
     public static partial void CallsLost(this ILogger logger, string module, string text);
+
+    [LoggerMessage(306, LogLevel.Error, "ModuleRolledBack: {Text}", EventName = "ModuleRolledBack")]
+    public static partial void ModuleRolledBack(this ILogger logger, string text);
 }

@@ -5,7 +5,7 @@ namespace Analytics.Actors.Node.Metrics;
 
 /// <summary>The current state of one module or batch handler on a node.</summary>
 /// <param name="WorkerBytes">Null if the code has no worker processes.</param>
-internal readonly record struct ModuleReading(string Module, ModuleOutage? Outage, Func<long>? WorkerBytes);
+internal readonly record struct ModuleReading(string Module, ModuleOutage? Outage, Func<long>? WorkerBytes, bool IsRolledBack = false);
 
 /// <summary>The metrics of the outages and worker processes of a node's modules.</summary>
 internal sealed class ModuleMetrics
@@ -18,6 +18,8 @@ internal sealed class ModuleMetrics
             "By module: 1 while all its recent calls fail on this node and it is not suspended, otherwise 0. Its results are lost.");
         Gauge("data_analysis_module_outage_seconds", module => module.Outage?.ForMs / 1_000 ?? 0,
             "By module: seconds since a module or batch handler was suspended or began to fail on this node, or 0 if it works.");
+        Gauge("data_analysis_module_rolled_back", module => module.IsRolledBack ? 1 : 0,
+            "By module: 1 from an automatic rollback until the next deployment or manual rollback, otherwise 0.");
         Gauge("data_analysis_module_memory_bytes", module => module.WorkerBytes?.Invoke(),
             "By module: memory in bytes of all worker processes of a Python module or batch handler on this node.");
 

@@ -21,7 +21,7 @@ internal static partial class CodeFinder
     {
         string[] names = code.Language == ModuleLanguage.CSharp ? [code.Location]
             : [$"{code.Location.Replace('.', '/')}.py", $"{code.Location.Replace('.', '/')}/__init__.py"];
-        foreach (var folder in options.Folders.Append(Shipped))
+        foreach (var folder in FoldersOf(code, options))
         {
             foreach (var name in names)
             {
@@ -29,7 +29,8 @@ internal static partial class CodeFinder
             }
         }
 
-        var where = options.Folders.Count == 0
+        var where = code.DeployedFolder is not null ? "the deployed code. To upload it, run \"analytics modules deploy\""
+            : options.Folders.Count == 0
             ? "any folder, because code.folders in the node configuration is empty"
             : $"{string.Join(" or ", options.Folders)} (code.folders in the node configuration)";
         throw new ModuleLoadException($"{names[0]} was not found in {where}");
@@ -38,18 +39,20 @@ internal static partial class CodeFinder
     /// <summary>Returns the paths of a module's <c>files</c> by their names in the pipeline.</summary>
     /// <param name="codeFile">The file of the module's code. The names are relative to its folder.</param>
     /// <exception cref="ModuleLoadException">A file does not exist, or is outside the allowed folders.</exception>
-    public static IReadOnlyDictionary<string, string> FindDataFiles(IReadOnlyList<string> names, string codeFile, CodeOptions options)
+    public static IReadOnlyDictionary<string, string> FindDataFiles(ModuleConfiguration module, string codeFile, CodeOptions options)
     {
         var found = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (var name in names)
+        foreach (var name in module.Files)
         {
             if (Path.IsPathRooted(name) || name.Contains('\0', StringComparison.Ordinal))
                 throw new ModuleLoadException($"files: \"{name}\" must be a path relative to the folder of {codeFile}");
             var path = DataFilePath(name, codeFile);
-            if (!options.Folders.Append(Shipped).Any(folder => IsBelow(path, folder)))
+            if (!FoldersOf(module.Code!, options).Any(folder => IsBelow(path, folder)))
                 throw new ModuleLoadException(
                     $"files: \"{name}\" is outside the allowed folders (code.folders in the node configuration). Move the file next to {codeFile}");
             if (Directory.Exists(path)) throw new ModuleLoadException($"files: \"{name}\" is a folder ({path}). List each file that the module reads");
+            if (!File.Exists(path) && module.Code!.DeployedFolder is not null)
+                throw new ModuleLoadException($"files: \"{name}\" was not found in the deployed code. To upload it, run \"analytics modules deploy\"");
             if (!File.Exists(path))
                 throw new ModuleLoadException($"files: \"{name}\" was not found at {path}. Copy the file there on every node, or remove it from \"files\"");
             found[name] = path;
@@ -133,6 +136,10 @@ internal static partial class CodeFinder
             }
         }
     }
+
+    // Deployed code does not see the node's own folders, so it is the same on all nodes.
+    private static IEnumerable<string> FoldersOf(ModuleCode code, CodeOptions options) =>
+        (code.DeployedFolder is { } deployed ? [deployed] : options.Folders).Append(Shipped);
 
     private static string DataFilePath(string name, string codeFile) => Path.GetFullPath(Path.Combine(Path.GetDirectoryName(codeFile)!, name));
 

@@ -1,4 +1,5 @@
 using System.Reflection;
+using System.Reflection.Metadata;
 using System.Runtime.CompilerServices;
 using System.Runtime.Loader;
 using System.Text.Json;
@@ -72,6 +73,16 @@ internal static class ModuleAssembly
                 throw new ModuleLoadException(cause.Message, cause);
             throw new ModuleLoadException($"{path}: cannot load modules from this assembly: {cause.Message}", cause);
         }
+    }
+
+    /// <summary>
+    /// Lets the runtime unload replaced modules. <see cref="JsonSerializer"/> caches every type that it has seen, such as settings and states, and
+    /// offers only its handler for hot reload to forget them.
+    /// </summary>
+    public static void ReleaseTypes()
+    {
+        foreach (var handler in typeof(JsonSerializer).Assembly.GetCustomAttributes<MetadataUpdateHandlerAttribute>())
+            handler.HandlerType.GetMethod("ClearCache", BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic)?.Invoke(null, [null]);
     }
 
     /// <summary>Returns the public module types, sorted by name.</summary>

@@ -3,6 +3,7 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.LogEvents;
+using Analytics.Actors.Node.Modules.Archives;
 using Analytics.Actors.Node.Workers;
 using Microsoft.Extensions.Logging;
 
@@ -21,6 +22,9 @@ internal sealed class ModuleLoader(
     public const string WindowsAdvice =
         "Python modules do not run on Windows. Install WSL 2 with \"wsl --install\", and run analytics in its Linux distribution";
 
+    public const string DeployedAdvice =
+        "the code is deployed, so it does not come from the node's files. Run \"analytics modules deploy\" or \"analytics modules rollback\"";
+
     private readonly Lock gate = new();
     private readonly List<PythonModule> retired = [];
     private readonly Dictionary<string, PreparedModule> prepared = new(StringComparer.Ordinal);
@@ -29,6 +33,9 @@ internal sealed class ModuleLoader(
 
     /// <summary>Tests on another system set this property.</summary>
     internal bool IsWindows { get; init; } = OperatingSystem.IsWindows();
+
+    /// <summary>The unpacked archives. They are needed only for a pipeline with deployed code.</summary>
+    public CodeCache? Archives { get; init; }
 
     /// <summary>Loads and returns the pipeline's enabled modules that have code. A module that cannot be loaded fails every call with the reason.</summary>
     public IReadOnlyDictionary<string, IModule> Use(PipelineConfiguration pipeline)
@@ -63,7 +70,12 @@ internal sealed class ModuleLoader(
     /// <summary>Checks that the modules of a pipeline can run on this node, by finding and loading their code.</summary>
     /// <param name="prepares">True if the pipeline is about to be applied. <see cref="Use"/> then runs the instances that have passed this check.</param>
     /// <returns>The modules that cannot be loaded, each with the reason.</returns>
-    public async Task<IReadOnlyList<(string Module, string Problem)>> CheckAsync(PipelineConfiguration pipeline, bool prepares = false)
+    public async Task<IReadOnlyList<(string Module, string Problem)>> CheckAsync(PipelineConfiguration pipeline, bool prepares = false) =>
+        (await LoadAllAsync(pipeline, prepares).ConfigureAwait(false)).Problems;
+
+    /// <summary>Does the work of <see cref="CheckAsync(PipelineConfiguration, bool)"/>, and also returns the versions of the loaded code.</summary>
+    public async Task<(IReadOnlyList<(string Module, string Problem)> Problems, IReadOnlyDictionary<string, string?> Versions)> LoadAllAsync(
+        PipelineConfiguration pipeline, bool prepares)
     {
         if (prepares) DiscardPrepared(_ => true);
         var loaded = (await Task.WhenAll(WithCode(pipeline).Select(async module =>
@@ -78,7 +90,7 @@ internal sealed class ModuleLoader(
         }
 
         if (prepares && problems.Count > 0) DiscardPrepared(_ => true);
-        return problems;
+        return (problems, loaded.ToDictionary(entry => entry.Key, entry => ModuleVersions.NewestOf(entry.Value.Module), StringComparer.Ordinal));
     }
 
     /// <summary>Loads a module and its batch handler from their current files. Both keep their previous code unless both can be loaded.</summary>
@@ -88,6 +100,7 @@ internal sealed class ModuleLoader(
         List<ModuleConfiguration> declared;
         lock (gate) declared = [.. modules.Values.Select(entry => entry.Made).Where(module => (module.HandlerOf ?? module.Name) == name)];
         if (declared.Count == 0) return "the module has no \"code\" in the pipeline, so there is nothing to reload";
+        if (declared[0].Code!.DeployedFolder is not null) return DeployedAdvice;
 
         // The operator receives the reason for a failure. It must not affect the health of the code that still runs.
         var isLoaded = false;
@@ -133,8 +146,12 @@ internal sealed class ModuleLoader(
         await Task.WhenAll(all.Select(module => module.DisposeAsync().AsTask())).ConfigureAwait(false);
     }
 
-    private static IEnumerable<ModuleConfiguration> WithCode(PipelineConfiguration pipeline) =>
-        pipeline.Modules.Values.Concat(pipeline.Handlers).Where(module => module is { Enabled: true, Code: not null });
+    // The folder becomes part of the declaration, so that another archive counts as other code.
+    private IEnumerable<ModuleConfiguration> WithCode(PipelineConfiguration pipeline) =>
+        from module in pipeline.Modules.Values.Concat(pipeline.Handlers)
+        where module is { Enabled: true, Code: not null }
+        let archive = pipeline.Deployment.ArchiveOf(module.HandlerOf ?? module.Name)
+        select archive is null ? module : module with { Code = module.Code! with { DeployedFolder = Archives!.FolderOf(archive) } };
 
     public static bool IsSame(
         IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> one, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> other) =>
@@ -161,7 +178,7 @@ internal sealed class ModuleLoader(
             try
             {
                 // The module keeps its processes, but it needs its data files to start another one.
-                if (module.Files.Count > 0) CodeFinder.FindDataFiles(module.Files, CodeFinder.FindFile(module.Code!, code).File, code);
+                if (module.Files.Count > 0) CodeFinder.FindDataFiles(module, CodeFinder.FindFile(module.Code!, code).File, code);
                 return (running, null);
             }
             catch (ModuleLoadException wrong)
@@ -242,10 +259,11 @@ internal sealed class ModuleLoader(
     private async Task<IModule> CreateAsync(
         ModuleConfiguration module, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> tables, Action<string> onWarning)
     {
-        var (folder, file) = CodeFinder.FindFile(module.Code!, code);
-        var files = CodeFinder.FindDataFiles(module.Files, file, code);
+        if (module.Code!.DeployedFolder is { } deployed) Archives!.Require(deployed);
+        var (folder, file) = CodeFinder.FindFile(module.Code, code);
+        var files = CodeFinder.FindDataFiles(module, file, code);
         var settings = CodeFinder.FillIn(module.Settings, code);
-        if (module.Code!.Language == ModuleLanguage.Python)
+        if (module.Code.Language == ModuleLanguage.Python)
         {
             if (IsWindows) throw new ModuleLoadException(WindowsAdvice);
             var python = new PythonCode(CodeFinder.FindPython(module.Python, code), folder, settings, tables)
@@ -272,6 +290,7 @@ internal sealed class ModuleLoader(
 
     private void Retire(IModule? module)
     {
+        if (module is VersionedModule) ModuleAssembly.ReleaseTypes();
         if (module is not PythonModule python) return;
         python.Workers.Retire();
         retired.RemoveAll(gone => gone.Workers is { Status.Processes.Count: 0, Waiting.Count: 0 });

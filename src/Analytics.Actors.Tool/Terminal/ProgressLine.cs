@@ -4,7 +4,8 @@ namespace Analytics.Actors.Tool.Terminal;
 /// Reports the progress of a long operation. In a terminal, it redraws one line and clears that line at the end. Otherwise, it prints a new line at
 /// intervals.
 /// </summary>
-internal sealed class ProgressLine(TextWriter error, bool isRedrawn, TimeProvider time)
+/// <param name="lineInterval">The time between the lines without a terminal. Null means 10 seconds.</param>
+internal sealed class ProgressLine(TextWriter error, bool isRedrawn, TimeProvider time, TimeSpan? lineInterval = null)
 {
     private static readonly TimeSpan RedrawInterval = TimeSpan.FromMilliseconds(500), LineInterval = TimeSpan.FromSeconds(10);
 
@@ -22,7 +23,7 @@ internal sealed class ProgressLine(TextWriter error, bool isRedrawn, TimeProvide
     {
         lock (gate)
         {
-            if (time.GetElapsedTime(reportedAt) < (isRedrawn ? RedrawInterval : LineInterval)) return;
+            if (time.GetElapsedTime(reportedAt) < (isRedrawn ? RedrawInterval : lineInterval ?? LineInterval)) return;
             reportedAt = time.GetTimestamp();
             if (isRedrawn) error.Write($"\r{line()}\u001b[K");
             else error.WriteLine(line());

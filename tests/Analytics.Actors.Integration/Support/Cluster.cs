@@ -386,7 +386,7 @@ internal sealed partial class Cluster : IAsyncDisposable
             http.Dispose();
         }
 
-        private async Task<Uri?> ApiAsync()
+        public async Task<Uri?> ApiAsync()
         {
             if (api is not null || Process.HasExited) return api;
             var line = await Process.LineAsync(text => text.Contains("\"event\":\"HttpStarted\"", StringComparison.Ordinal), StartLimit);

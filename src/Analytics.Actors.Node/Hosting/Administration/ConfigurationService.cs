@@ -79,11 +79,13 @@ internal sealed class ConfigurationService(NodeContext node, NodeConnections con
 
     /// <summary>Applies the text as the next version, unless the plan rejects it or another version was applied concurrently.</summary>
     /// <param name="expected">The version that the caller has reviewed, or null to accept any current version.</param>
-    public async Task<AppliedConfiguration> ApplyAsync(string text, long? expected, string by, string comment, CancellationToken cancellation)
+    /// <param name="deployment">Other code for the modules, or null to keep their code.</param>
+    public async Task<AppliedConfiguration> ApplyAsync(
+        string text, long? expected, string by, string comment, CancellationToken cancellation, DeploymentChange? deployment = null)
     {
         var planned = await PlanAsync(text, cancellation).ConfigureAwait(false);
         if (expected is { } seen && seen != planned.Current) return new AppliedConfiguration(planned, null, planned.Current, []);
-        if (planned.IsRefused || planned.IsUnchanged) return new AppliedConfiguration(planned, null, null, []);
+        if (planned.IsRefused || (planned.IsUnchanged && deployment is null)) return new AppliedConfiguration(planned, null, null, []);
         var pipeline = versions.Check(text, "the file").Pipeline!;
         // Create the topics before the version that needs them takes effect. A topic that remains after a rejection is harmless.
         var from = versions.Parse((await store.ReadConfigurationAsync(planned.Current, cancellation).ConfigureAwait(false))!);
@@ -95,13 +97,17 @@ internal sealed class ConfigurationService(NodeContext node, NodeConnections con
         {
             Pins = await ObserveStartsAsync(from, pipeline).ConfigureAwait(false),
         };
-        var outcome = await store.ApplyConfigurationAsync(change, cancellation).ConfigureAwait(false);
+        var outcome = await (deployment is null ? store.ApplyConfigurationAsync(change, cancellation) : store.DeployAsync(change, deployment, cancellation))
+            .ConfigureAwait(false);
         if (!outcome.Applied) return new AppliedConfiguration(planned, null, outcome.Current, []);
         node.Observer.ConfigurationApplied(outcome.Current, by, comment);
         // The version is applied. A later failure must not make it appear otherwise.
-        connections.Registrar.Report(
-            new ClusterEvent("configuration", node.Options.NodeId, null, null, by,
-                $"version {outcome.Current} applied{(comment.Length > 0 ? $": {comment}" : "")}"));
+        if (deployment is null)
+        {
+            connections.Registrar.Report(new ClusterEvent(
+                "configuration", node.Options.NodeId, null, null, by, $"version {outcome.Current} applied{(comment.Length > 0 ? $": {comment}" : "")}"));
+        }
+
         watcher.Refresh();
         return new AppliedConfiguration(planned, outcome.Current, null,
             change.Reroutes ? await ReroutedAsync(outcome.Current, cancellation).ConfigureAwait(false) : []);

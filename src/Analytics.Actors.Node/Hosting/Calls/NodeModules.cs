@@ -4,13 +4,25 @@ using Analytics.Actors.Core.Suspensions;
 using Analytics.Actors.Node.LogEvents;
 using Analytics.Actors.Node.Metrics;
 using Analytics.Actors.Node.Modules;
+using Analytics.Actors.Node.Modules.Archives;
 using Analytics.Actors.Node.Workers;
 using Microsoft.Extensions.Logging;
 
 namespace Analytics.Actors.Node.Hosting.Calls;
 
+/// <summary>The version of a module on a node, and the version that another pipeline would give it.</summary>
+/// <param name="From">Null if the node has not loaded the module.</param>
+internal sealed record VersionChange(string Module, string? From, string To);
+
+/// <summary>The result of loading the code of a pipeline on one node.</summary>
+/// <param name="Problems">The modules that cannot be loaded, each with the reason.</param>
+internal sealed record CodeCheck(IReadOnlyList<(string Module, string Problem)> Problems, IReadOnlyList<VersionChange> Versions)
+{
+    public static readonly CodeCheck Empty = new([], []);
+}
+
 /// <summary>Holds the loaded code of the modules in a node's pipeline.</summary>
-internal sealed class NodeModules(ModuleLoader loader, NodeDependencies dependencies, ILogger logger) : IAsyncDisposable
+internal sealed class NodeModules(ModuleLoader loader, CodeCache archives, NodeDependencies dependencies, ILogger logger) : IAsyncDisposable
 {
     private volatile IReadOnlyDictionary<string, IModule> all = new Dictionary<string, IModule>();
     private volatile PipelineConfiguration? pipeline;
@@ -23,19 +35,17 @@ internal sealed class NodeModules(ModuleLoader loader, NodeDependencies dependen
         all.TryGetValue(module, out var code) ? code is not MissingModule : dependencies.Modules.ContainsKey(module);
 
     /// <summary>Returns the version of a module that has declared code, joined with that of its batch handler. Null if there is none.</summary>
-    public string? VersionOf(string module)
-    {
-        var declared = pipeline?.Modules.GetValueOrDefault(module);
-        var versions = new[] { declared, declared?.Handler }.Where(code => code?.Code is not null)
-            .Select(code => ModuleVersions.NewestOf(all.GetValueOrDefault(code!.Name))).ToList();
-        return versions.Count == 0 || versions.Contains(null) ? null : string.Join('+', versions);
-    }
+    public string? VersionOf(string module) => Join(pipeline?.Modules.GetValueOrDefault(module), name => ModuleVersions.NewestOf(all.GetValueOrDefault(name)));
 
     public IEnumerable<ModuleReading> Read(IReadOnlyList<ModuleOutage> outages) =>
         from module in pipeline?.Callables ?? []
         let workers = (all.GetValueOrDefault(module.Name) as PythonModule)?.Workers
         let outage = outages.FirstOrDefault(one => one.Module == module.Name)
-        select new ModuleReading(module.Name, outage, workers is null ? null : () => workers.MemoryBytes);
+        let isRolledBack = pipeline!.Deployment.Notices.Any(notice => notice.Module == module.Name)
+        select new ModuleReading(module.Name, outage, workers is null ? null : () => workers.MemoryBytes, isRolledBack);
+
+    /// <summary>Completes when every Python module has loaded or has failed to load.</summary>
+    public Task LoadedAsync() => Task.WhenAll(all.Values.OfType<PythonModule>().Select(python => python.Workers.LoadAsync()));
 
     /// <summary>Returns the enabled modules that declare no code and are not installed on the node. They produce no results.</summary>
     public IReadOnlyList<string> WithoutCode(PipelineConfiguration of) =>
@@ -54,6 +64,7 @@ internal sealed class NodeModules(ModuleLoader loader, NodeDependencies dependen
             if (hasSameTables && builtIn is SampleModule && found.GetValueOrDefault(name) is SampleModule) found[name] = builtIn;
         foreach (var (name, problem) in Mismatches(next)) found[name] = new MissingModule(name, problem);
         foreach (var (name, module) in loader.Use(next)) found[name] = module;
+        archives.Activate(next.Deployment);
         pipeline = next;
         all = found;
         foreach (var name in WithoutCode(next))
@@ -62,17 +73,31 @@ internal sealed class NodeModules(ModuleLoader loader, NodeDependencies dependen
     }
 
     /// <summary>Checks whether this node can load the code that a pipeline declares.</summary>
-    /// <returns>The modules that cannot be loaded, each with the reason.</returns>
-    public async Task<IReadOnlyList<(string Module, string Problem)>> CheckAsync(string text, bool prepares)
+    /// <param name="prepares">True if the pipeline is about to be applied. The node then keeps the loaded modules for that version.</param>
+    public async Task<CodeCheck> CheckAsync(string text, Deployment deployment, bool prepares, CancellationToken cancellation)
     {
-        if (PipelineReader.Read(System.Text.Encoding.UTF8.GetBytes(text), "the file").Configuration is not { } given) return [];
+        if (PipelineReader.Read(System.Text.Encoding.UTF8.GetBytes(text), "the file").Configuration is not { } given) return CodeCheck.Empty;
+        await archives.FetchAsync(deployment, cancellation).ConfigureAwait(false);
         List<(string, string)> problems =
         [
             .. given.Handlers.Where(handler => handler.Code is null && !dependencies.Modules.ContainsKey(handler.Name))
                 .Select(handler => (handler.Name, CallOutcome.NoHandler)),
             .. Mismatches(given),
         ];
-        return [.. await loader.CheckAsync(given, prepares && problems.Count == 0).ConfigureAwait(false), .. problems];
+        var loaded = await loader.LoadAllAsync(given with { Deployment = deployment }, prepares && problems.Count == 0).ConfigureAwait(false);
+        return new CodeCheck([.. loaded.Problems, .. problems],
+        [
+            .. from module in given.Modules.Values
+               let next = Join(module, loaded.Versions.GetValueOrDefault)
+               where next is not null
+               select new VersionChange(module.Name, RunningVersionOf(module.Name), next),
+        ]);
+    }
+
+    /// <summary>Removes unused copies of deployed code, and loads the modules whose code could not be unpacked before.</summary>
+    public async Task MaintainAsync(SupervisedPool? pool, CancellationToken cancellation)
+    {
+        if (await archives.MaintainAsync(cancellation).ConfigureAwait(false)) pool?.Use(() => Use(pipeline!));
     }
 
     /// <summary>Reloads a module's code from its file. Calls that start afterwards use the new code.</summary>
@@ -86,7 +111,21 @@ internal sealed class NodeModules(ModuleLoader loader, NodeDependencies dependen
         return problem;
     }
 
-    public ValueTask DisposeAsync() => loader.DisposeAsync();
+    public async ValueTask DisposeAsync()
+    {
+        await loader.DisposeAsync().ConfigureAwait(false);
+        archives.Dispose();
+    }
+
+    private static string? Join(ModuleConfiguration? declared, Func<string, string?> versionOf)
+    {
+        var versions = new[] { declared, declared?.Handler }.Where(code => code?.Code is not null).Select(code => versionOf(code!.Name)).ToList();
+        return versions.Count == 0 || versions.Contains(null) ? null : string.Join('+', versions);
+    }
+
+    private string? RunningVersionOf(string module) => VersionOf(module)
+        ?? (pipeline?.Modules.GetValueOrDefault(module) is { Enabled: true, Code: null, Handler.Code: null } or { Enabled: true, Code: null, Handler: null }
+            && IsInstalled(module) ? "built-in" : null);
 
     // The loader checks the modules that have "code". These are the built-in modules and those that the application has registered.
     private IEnumerable<(string Module, string Problem)> Mismatches(PipelineConfiguration of)

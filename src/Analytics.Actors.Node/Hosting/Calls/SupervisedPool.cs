@@ -46,6 +46,9 @@ internal sealed class SupervisedPool : ISupervisorHost, IDisposable
         get { lock (gate) return supervisor.Outages(NowMs, RunsAllShards()); }
     }
 
+    /// <summary>Raised under the pool's lock when a module is suspended. A handler must not block.</summary>
+    public event Action? Suspended;
+
     private long NowMs => (long)time.GetElapsedTime(startedAt).TotalMilliseconds;
 
     /// <summary>Starts the calls that the supervisor admits, and removes the others from the list.</summary>
@@ -89,6 +92,11 @@ internal sealed class SupervisedPool : ISupervisorHost, IDisposable
         }
     }
 
+    public CodeStatus StatusOf(string module)
+    {
+        lock (gate) return supervisor.StatusOf(module);
+    }
+
     /// <inheritdoc cref="ModuleSupervisor.Skip"/>
     public bool Skip(string module)
     {
@@ -110,7 +118,11 @@ internal sealed class SupervisedPool : ISupervisorHost, IDisposable
 
     void ISupervisorHost.Post(NodeMessage message) => post(message);
 
-    void ISupervisorHost.Report(SupervisorEvent happened) => report(happened);
+    void ISupervisorHost.Report(SupervisorEvent happened)
+    {
+        report(happened);
+        if (happened is SuspensionBegan) Suspended?.Invoke();
+    }
 
     void ISupervisorHost.Run(ModuleCall call) => Schedule(() => Pool.Begin([call]));
 

@@ -500,5 +500,5 @@ internal sealed class NodeObserver : IDisposable
         logger.HandlerFailed(ended.Handler, ended.BatchId, ended.Revision, ended.Reason, again);
     }
 
-    private void AddProblem(string kind, string station, string text) => Problems.Add(new Problem(time.GetUtcNow(), kind, station, text));
+    public void AddProblem(string kind, string station, string text) => Problems.Add(new Problem(time.GetUtcNow(), kind, station, text));
 }

@@ -39,10 +39,9 @@ internal sealed class ConfigurationVersions(ICheckpointStore store, NodeOptions 
         InputBytesMax = limit is [var pinned] ? int.Parse(pinned.Stored, CultureInfo.InvariantCulture) : options.MaxRecordBytes;
         if (InputBytesMax < options.MaxRecordBytes) Require(limit);
         var current = (await store.ReadConfigurationAsync(null, cancellation).ConfigureAwait(false))!;
-        var pipeline = current.Text == file.Text ? file : Parse(current);
+        var pipeline = current.Text == file.Text ? file with { Deployment = current.Deployment } : Parse(current);
         Require(await store.PinRulesAsync([.. RoutingRules.Readers(pipeline)], cancellation).ConfigureAwait(false));
-        if (pipeline == file) return (current, file);
-        logger.ConfigurationDiffers(options.Pipeline, current.Number, current.By);
+        if (current.Text != file.Text) logger.ConfigurationDiffers(options.Pipeline, current.Number, current.By);
         return (current, pipeline);
     }
 
@@ -67,7 +66,7 @@ internal sealed class ConfigurationVersions(ICheckpointStore store, NodeOptions 
     {
         var (pipeline, problems) = Check(version.Text, $"configuration version {version.Number}");
         return problems.Count == 0
-            ? pipeline!
+            ? pipeline! with { Deployment = version.Deployment }
             : throw new ConfigurationRefusedException($"This node cannot run configuration version {version.Number}: {string.Join("; ", problems)}");
     }
 

@@ -6,6 +6,7 @@ using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Membership;
+using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Storage;
 
 namespace Analytics.Actors.Node.Hosting.Reconfiguration;
@@ -18,7 +19,7 @@ internal sealed class ConfigurationWatcher(
     : IAsyncDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan TakingOver = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan TakingOver = TimeSpan.FromMilliseconds(50), Expecting = TimeSpan.FromMilliseconds(200);
 
     private readonly CancellationTokenSource stopping = new();
     private readonly SemaphoreSlim wake = new(0);
@@ -26,6 +27,7 @@ internal sealed class ConfigurationWatcher(
     private ShardSettings current = first;
     private long runningVersion = first.ConfigurationVersion;
     private volatile string? problem;
+    private Expectation? expected;
 
     // The newest version while it is not active. Its text can take megabytes, so it is read only once.
     private ConfigurationVersion? pending;
@@ -36,30 +38,44 @@ internal sealed class ConfigurationWatcher(
     /// <summary>The reason why this node does not run the newest version, or null if it does or is about to.</summary>
     public string? Problem => problem;
 
-    public void Start() => running = Task.Run(RunAsync);
+    /// <param name="review">Runs after each poll with the active version. No other version is activated while it runs.</param>
+    public void Start(Func<long, CancellationToken, Task> review) => running = Task.Run(() => RunAsync(review));
 
     /// <summary>Polls immediately, because a version was applied through this node or a shard is waiting for one.</summary>
     public void Refresh() => wake.Release();
+
+    /// <summary>
+    /// Waits briefly until the node runs a version, and then polls often for the next one. All nodes therefore switch to a deployment at about the
+    /// same time.
+    /// </summary>
+    public async Task ExpectAfterAsync(long version, CancellationToken cancellation)
+    {
+        Volatile.Write(ref expected, new Expectation(version + 1, Environment.TickCount64 + (long)PreparedModule.Lifetime.TotalMilliseconds));
+        Refresh();
+        for (var waited = TimeSpan.Zero; RunningVersion < version && waited < Interval; waited += TakingOver)
+            await Task.Delay(TakingOver, cancellation).ConfigureAwait(false);
+    }
 
     public async ValueTask DisposeAsync()
     {
         await stopping.CancelAsync().ConfigureAwait(false);
         await running.ConfigureAwait(false);
         stopping.Dispose();
-        wake.Dispose();
     }
 
-    private async Task RunAsync()
+    private async Task RunAsync(Func<long, CancellationToken, Task> review)
     {
         while (true)
         {
             try
             {
                 var isDone = RunningVersion == current.ConfigurationVersion;
-                await wake.WaitAsync(isDone ? TimerAlignment.Until(Interval) : TakingOver, stopping.Token).ConfigureAwait(false);
+                var isExpecting = Volatile.Read(ref expected) is { } next && next.Version > RunningVersion && Environment.TickCount64 < next.UntilMs;
+                await wake.WaitAsync(!isDone ? TakingOver : isExpecting ? Expecting : TimerAlignment.Until(Interval), stopping.Token).ConfigureAwait(false);
                 await PollAsync().ConfigureAwait(false);
                 var inUse = await shards.AskAll(core => core.ConfigurationVersion).WaitAsync(stopping.Token).ConfigureAwait(false);
                 Interlocked.Exchange(ref runningVersion, inUse.Min());
+                await review(current.ConfigurationVersion, stopping.Token).ConfigureAwait(false);
             }
             catch (OperationCanceledException)
             {
@@ -93,6 +109,7 @@ internal sealed class ConfigurationWatcher(
         // Every poll checks the version again, so log each reason only once.
         if (refused is not null && refused != problem) observer.Warn(refused);
         problem = refused;
+        await updater.MaintainCodeAsync(stopping.Token).ConfigureAwait(false);
     }
 
     // Returns the reason why the version cannot be activated, or null on success.
@@ -118,4 +135,6 @@ internal sealed class ConfigurationWatcher(
         observer.ConfigurationTakenOver(stored);
         return null;
     }
+
+    private sealed record Expectation(long Version, long UntilMs);
 }

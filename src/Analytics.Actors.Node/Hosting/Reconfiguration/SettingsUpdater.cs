@@ -25,12 +25,16 @@ internal sealed class SettingsUpdater(
     public async Task<ShardSettings> ApplyAsync(long version, PipelineConfiguration pipeline, CancellationToken cancellation)
     {
         var found = await context.OutputTopics.PrepareAsync(pipeline, settings.Value.PartitionCounts, isRefresh: false, cancellation).ConfigureAwait(false);
+        if (pool is not null) await context.Archives.FetchAsync(pipeline.Deployment, cancellation).ConfigureAwait(false);
         pool?.Use(() => context.Modules.Use(pipeline));
         context.UsePipeline(pipeline);
         settings.Value = Merge(found) with { Pipeline = pipeline, ConfigurationVersion = version };
         opener?.Use(settings.Value, topicsToRead(pipeline));
         return settings.Value;
     }
+
+    /// <inheritdoc cref="NodeModules.MaintainAsync"/>
+    public Task MaintainCodeAsync(CancellationToken cancellation) => context.Modules.MaintainAsync(pool, cancellation);
 
     /// <summary>Looks up the output topics again if one is missing or rejects outputs, because it may have been deleted or re-created.</summary>
     /// <returns>New settings of the same version, or null if the partitions have not changed.</returns>

@@ -64,11 +64,10 @@ internal sealed class AccessGate(AccessOptions access, Authorizer authorizer, bo
             authorizer.LogRejection(StatusCodes.Status403Forbidden, context.Connection.RemoteIpAddress, "");
             await JsonResponses.Error(StatusCodes.Status403Forbidden, site).ExecuteAsync(context).ConfigureAwait(false);
         }
-        else if (!IsSafe(context.Request.Method) && context.GetEndpoint() is RouteEndpoint && !context.Request.HasJsonContentType()
-            && !IsGrpc(context.Request))
+        else if (!IsSafe(context.Request.Method) && context.GetEndpoint() is RouteEndpoint && MissingContentType(context) is { } type)
         {
-            // A cross-site page can post a form to a loopback address, but it cannot send JSON without a preflight request.
-            await JsonResponses.Error(StatusCodes.Status415UnsupportedMediaType, "The Content-Type must be application/json.")
+            // A cross-site page can post a form to a loopback address, but it cannot send other content without a preflight request.
+            await JsonResponses.Error(StatusCodes.Status415UnsupportedMediaType, $"The Content-Type must be {type}.")
                 .ExecuteAsync(context)
                 .ConfigureAwait(false);
         }
@@ -100,6 +99,11 @@ internal sealed class AccessGate(AccessOptions access, Authorizer authorizer, bo
         };
         response.Headers["grpc-message"] = Uri.EscapeDataString(verdict.Message);
     }
+
+    private static string? MissingContentType(HttpContext context) =>
+        context.GetEndpoint()!.Metadata.GetMetadata<RequiredContent>() is { Type: var type }
+            ? string.Equals(context.Request.ContentType, type, StringComparison.OrdinalIgnoreCase) ? null : type
+            : context.Request.HasJsonContentType() || IsGrpc(context.Request) ? null : "application/json";
 
     private static bool IsGrpc(HttpRequest request) =>
         request.ContentType?.StartsWith("application/grpc", StringComparison.OrdinalIgnoreCase) == true;

@@ -21,14 +21,13 @@ internal sealed class AuditLog(Action<ClusterEvent> report, string node, ILogger
 
     public async Task InvokeAsync(HttpContext context, RequestDelegate next)
     {
-        if (AccessGate.RightFor(context.GetEndpoint()) != Right.Admin)
+        if (AccessGate.RightFor(context.GetEndpoint()) is not >= Right.Admin)
         {
             await next(context).ConfigureAwait(false);
             return;
         }
 
         var caller = Caller.Of(context);
-        context.Request.EnableBuffering();
         var (by, command) = await ReadAsync(context).ConfigureAwait(false);
         var who = caller.Sign(by);
         if (who.Length == 0) who = "an anonymous local user";
@@ -52,9 +51,8 @@ internal sealed class AuditLog(Action<ClusterEvent> report, string node, ILogger
 
     private static async Task<(string By, string Command)> ReadAsync(HttpContext context)
     {
-        using var reader = new StreamReader(context.Request.Body, Encoding.UTF8, leaveOpen: true);
-        var text = await reader.ReadToEndAsync(context.RequestAborted).ConfigureAwait(false);
-        context.Request.Body.Position = 0;
+        // An archive is too large to buffer.
+        var text = context.Request.HasJsonContentType() ? await ReadBodyAsync(context).ConfigureAwait(false) : "";
         var by = "";
         try
         {
@@ -77,7 +75,16 @@ internal sealed class AuditLog(Action<ClusterEvent> report, string node, ILogger
             // The route handler reports the invalid body.
         }
 
-        return (OneLine(by, 200), OneLine($"{context.Request.Method} {context.Request.Path}{context.Request.QueryString} {text}", MaxLineLength));
+        return (OneLine(by, 200), OneLine($"{context.Request.Method} {context.Request.Path}{context.Request.QueryString} {text}".TrimEnd(), MaxLineLength));
+    }
+
+    private static async Task<string> ReadBodyAsync(HttpContext context)
+    {
+        context.Request.EnableBuffering();
+        using var reader = new StreamReader(context.Request.Body, Encoding.UTF8, leaveOpen: true);
+        var text = await reader.ReadToEndAsync(context.RequestAborted).ConfigureAwait(false);
+        context.Request.Body.Position = 0;
+        return text;
     }
 
     private static string OneLine(string text, int most)

@@ -57,6 +57,8 @@ internal sealed class Authorizer(AccessOptions access, ILogger logger, TimeProvi
     /// <param name="caller">The caller's name, if known.</param>
     public void LogRejection(int status, IPAddress? from, string caller) => refusals.Record(status, from, caller);
 
+    public static string Requires(Right needed) => $"This request requires the \"{AccessOptions.Name(needed)}\" right.";
+
     public void Dispose()
     {
         jwt?.Dispose();
@@ -88,7 +90,7 @@ internal sealed class Authorizer(AccessOptions access, ILogger logger, TimeProvi
                 "Authentication is required. Send the header \"Authorization: Bearer TOKEN\" or a client certificate.", challenge);
         return caller.Right is { } right && right >= needed
             ? new AccessDecision(caller)
-            : new AccessDecision(caller, StatusCodes.Status403Forbidden, $"This request requires the \"{AccessOptions.Name(needed)}\" right.");
+            : new AccessDecision(caller, StatusCodes.Status403Forbidden, Requires(needed));
     }
 
     private Caller? Identify(Credentials credentials)

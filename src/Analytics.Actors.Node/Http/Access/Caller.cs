@@ -10,6 +10,9 @@ namespace Analytics.Actors.Node.Http.Access;
 /// </summary>
 internal sealed record RequiredRight(Right? Right);
 
+/// <summary>Endpoint metadata of a route whose request body is not JSON. The type must not be one that an HTML form can send.</summary>
+internal sealed record RequiredContent(string Type);
+
 /// <summary>The identity of an API caller.</summary>
 /// <param name="Name">The name of the token or certificate, for the audit log. Empty for a local caller when authentication is off.</param>
 /// <param name="Right">The access level, or null if the caller is authenticated but has no rights.</param>
@@ -21,7 +24,7 @@ internal sealed record Caller(string Name, Right? Right, bool IsPeer)
 
     private const int MaxTextLength = 200;
 
-    public static readonly Caller Anonymous = new("", Configuration.Right.Admin, false);
+    public static readonly Caller Anonymous = new("", Configuration.Right.Deploy, false);
 
     /// <summary>Returns the caller of a request. The caller is anonymous until the access gate has run.</summary>
     public static Caller Of(HttpContext context) => context.Features.Get<Caller>() ?? Anonymous;

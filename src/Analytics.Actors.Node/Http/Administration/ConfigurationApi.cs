@@ -5,6 +5,7 @@ using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Administration;
+using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Node.Hosting.Reconfiguration;
 using Analytics.Actors.Node.Http.Access;
 using Analytics.Actors.Node.Http.Peers;
@@ -28,7 +29,7 @@ internal static class ConfigurationApi
             var body = await ReadAsync(request);
             var planned = await Service(admin).PlanAsync(body.Text, request.HttpContext.RequestAborted);
             // Loading code executes it, so a read-only caller gets the plan without the code check.
-            var mayLoad = Caller.Of(request.HttpContext).Right == Right.Admin;
+            var mayLoad = Caller.Of(request.HttpContext).Right >= Right.Admin;
             return Plan(mayLoad ? await CheckCodeAsync(node, peers, body.Text, planned, prepares: false, request.HttpContext.RequestAborted) : planned);
         })).Needs(Right.Read);
         routes.MapPost("/api/v1/config/apply", (HttpRequest request) => Respond(async () =>
@@ -37,9 +38,11 @@ internal static class ConfigurationApi
             var planned = await CheckCodeAsync(node, peers, body.Text, await Service(admin).PlanAsync(body.Text, request.HttpContext.RequestAborted),
                 prepares: true, request.HttpContext.RequestAborted);
             if (planned.IsRefused) return Applied(new AppliedConfiguration(planned, null, null, []));
+            // The check of deployed code does not hold for another deployment.
+            var expected = body.Expected ?? (node.Options.Code.Deploy ? planned.Current : null);
             return Applied(
                 await Service(admin)
-                    .ApplyAsync(body.Text, body.Expected, Caller.Of(request.HttpContext).Sign(body.By), body.Comment, request.HttpContext.RequestAborted));
+                    .ApplyAsync(body.Text, expected, Caller.Of(request.HttpContext).Sign(body.By), body.Comment, request.HttpContext.RequestAborted));
         })).Needs(Right.Admin);
         routes.MapPost("/api/v1/config/code", (HttpRequest request) =>
             Respond(async () => await CodeAsync(node, (await ReadAsync(request)).Text, request.Query["prepare"] == "true"))).Needs(Right.Admin);
@@ -60,27 +63,19 @@ internal static class ConfigurationApi
         reports.AddRange(
             responses.OfType<NodeResponse>().Where(response => response.Status == StatusCodes.Status200OK)
                 .Select(response => (response.Node, response.Body.AsObject())));
-        var refused = reports.SelectMany(response => response.Body["problems"]!.AsArray()
-            .Select(problem => new PlannedChange($"module {problem!["module"]}", $"on {response.Node}", problem["problem"]!.ToString()))).ToList();
+        var refused = reports.SelectMany(report => CodeReports.Refusals(report.Node, report.Body)).ToList();
         var silent = others.Except(reports.Select(response => response.Node))
             .Select(other => $"Node {other} did not report whether it has the code of the modules.").ToList();
         return planned with { Plan = planned.Plan! with { Refused = refused }, Warnings = [.. planned.Warnings, .. silent] };
     }
 
-    private static async Task<JsonObject> CodeAsync(IModuleAccess node, string text, bool prepares)
-    {
-        var problems = await node.CheckCodeAsync(text, prepares).ConfigureAwait(false);
-        return new JsonObject
-        {
-            ["problems"] =
-                new JsonArray([.. problems.Select(problem => (JsonNode)new JsonObject { ["module"] = problem.Module, ["problem"] = problem.Problem })]),
-        };
-    }
+    private static async Task<JsonObject> CodeAsync(IModuleAccess node, string text, bool prepares) =>
+        CodeReports.ToJson(new CodeCheck(await node.CheckCodeAsync(text, prepares).ConfigureAwait(false), []));
 
     private static ConfigurationService Service(IAdminAccess node) =>
         node.Admin?.Configurations ?? throw RequestRefusedException.NodeIsStarting();
 
-    private static async Task<IResult> Respond(Func<Task<JsonObject>> work)
+    public static async Task<IResult> Respond(Func<Task<JsonObject>> work)
     {
         try
         {
@@ -90,7 +85,7 @@ internal static class ConfigurationApi
         {
             throw new RequestRefusedException(StatusCodes.Status503ServiceUnavailable, unavailable.Message);
         }
-        catch (ConfigurationRefusedException refused)
+        catch (Exception refused) when (refused is ConfigurationRefusedException or StoreRefusedException)
         {
             throw new RequestRefusedException(StatusCodes.Status409Conflict, refused.Message);
         }
@@ -123,6 +118,7 @@ internal static class ConfigurationApi
         ["by"] = version.By,
         ["applied"] = version.AppliedMs,
         ["comment"] = version.Comment,
+        ["code"] = version.CodeChange,
     };
 
     private static JsonObject Plan(PlannedConfiguration planned) => new()
@@ -141,7 +137,7 @@ internal static class ConfigurationApi
     private static JsonArray Changes(IReadOnlyList<PlannedChange>? changes) =>
         new([.. (changes ?? []).Select(change => (JsonNode)new JsonObject { ["what"] = change.What, ["change"] = change.Change, ["effect"] = change.Effect })]);
 
-    private static JsonObject Applied(AppliedConfiguration applied)
+    public static JsonObject Applied(AppliedConfiguration applied)
     {
         var response = Plan(applied.Planned);
         response["applied"] = applied.Version is not null;

@@ -15,8 +15,8 @@ export async function configuration([], query) {
       behind.length > 0 && h("p", { class: "warn" }, `Nodes that do not run version ${shown.current} yet: ${behind.map(node => `${node.node} (${node.version})`).join(", ")}`),
       card("pipeline.json", "edit the pipeline, preview the changes, then apply them", editor(shown)),
       before && card(`Changes since version ${other}`, null, difference(before.text, shown.text)),
-      card("Versions", null, table([["Version", "n"], ["Applied"], ["Applied by"], ["Comment"]], shown.history.map(one => [
-        link(`configuration?version=${one.version}`, one.version), [moment(one.applied), "word"], one.by, [one.comment, "break"]]))),
+      card("Versions", null, table([["Version", "n"], ["Applied"], ["Applied by"], ["Comment"], ["Code"]], shown.history.map(one => [
+        link(`configuration?version=${one.version}`, one.version), [moment(one.applied), "word"], one.by, [one.comment, "break"], [one.code || "", "break"]]))),
     ],
   };
 }

@@ -2,7 +2,6 @@ using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Http.Monitoring;
-using Analytics.Actors.Node.Workers;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 
@@ -27,11 +26,7 @@ internal sealed class ModuleAdmission(NodeFacade node, ILogger logger)
         var others = registrar.Rows.Where(row => row.IsAlive && row.Entry.Node != node.Options.NodeId).Select(row => row.Entry)
             .Where(other => other.Roles.Contains("shard") && other.State is NodeState.Starting or NodeState.Running)
             .Where(other => other.Address.Length > 0).ToList();
-        if (others.Exists(other => other.Shards > 0))
-        {
-            await Task.WhenAll(node.Modules.All.Values.OfType<PythonModule>().Select(python => python.Workers.LoadAsync()))
-                .WaitAsync(cancellation).ConfigureAwait(false);
-        }
+        if (others.Exists(other => other.Shards > 0)) await node.Modules.LoadedAsync().WaitAsync(cancellation).ConfigureAwait(false);
 
         var failing = node.Pipeline.Modules.Values.Concat(node.Pipeline.Handlers)
             .Select(module => (module.Name, Problem: WorkViews.Problem(node, module), IsDeclared: module.Code is not null))
@@ -53,7 +48,8 @@ internal sealed class ModuleAdmission(NodeFacade node, ILogger logger)
             if (failing.Find(module => failingThere is null ? module.IsDeclared : !failingThere.Contains(module.Name)) is not ({ } name, var problem, _))
                 continue;
             return $"This node takes no shards from {other.Node}, because it cannot load module {name}: {problem!.TrimEnd('.')}. "
-                + "Install the code, and reload the module or restart the node.";
+                + (node.Pipeline.Deployment.Archives.Any()
+                    ? "Fix the cause, and restart the node." : "Install the code, and reload the module or restart the node.");
         }
 
         return null;

@@ -16,6 +16,7 @@ internal sealed class ConfigCommands(CliContext context)
 
     // A pipeline reads dozens of partitions, which is too many to list.
     private const int OffsetsShown = 4;
+    private const int CodeChangesShown = 10;
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     public Command Plan()
@@ -131,11 +132,10 @@ internal sealed class ConfigCommands(CliContext context)
             ? CommandRoot.Failed
         : CommandRoot.Done;
 
-    private static string Describe(JsonNode response)
+    /// <summary>Returns the refusals, changes and warnings of a plan.</summary>
+    internal static List<string> DescribePlan(JsonNode response)
     {
         List<string> lines = [];
-        if (response["conflict"] is { } other)
-            return $"Nothing was applied, because the current version is {other}. Run \"analytics config plan\" again.";
         foreach (var problem in response["problems"]!.AsArray()) lines.Add(Visible($"Rejected: {problem}"));
         foreach (var refusal in response["refusals"]!.AsArray())
             lines.Add(Visible($"Rejected: {refusal!["what"]}: {refusal["change"]}: {refusal["effect"]}"));
@@ -144,6 +144,14 @@ internal sealed class ConfigCommands(CliContext context)
         if (response["routing"] is JsonArray { Count: > 0 } rules)
             lines.Add(Visible($"Routing rules that change at an offset: {string.Join(", ", rules.Select(rule => rule!["rule"]))}"));
         foreach (var warning in response["warnings"]!.AsArray()) lines.Add(Visible($"Warning: {warning}"));
+        return lines;
+    }
+
+    private static string Describe(JsonNode response)
+    {
+        if (response["conflict"] is { } other)
+            return $"Nothing was applied, because the current version is {other}. Run \"analytics config plan\" again.";
+        var lines = DescribePlan(response);
         if (IsTrue(response["unchanged"])) lines.Add($"No changes. The file is equivalent to version {response["current"]}.");
         else if (IsTrue(response["refused"])) lines.Add($"Nothing was changed. Version {response["current"]} remains active.");
         else if (response["version"] is { } version)
@@ -173,6 +181,8 @@ internal sealed class ConfigCommands(CliContext context)
             response["history"]!.AsArray()
                 .Select(line =>
                     (IReadOnlyList<string>)[$"{line!["version"]}", Time(line["applied"]), Text(line["by"]), Text(line["comment"])])),
+        .. response["history"]!.AsArray().Where(line => $"{line!["code"]}".Length > 0).Take(CodeChangesShown)
+            .Select((line, index) => (index == 0 ? "\n" : "") + Visible($"Version {line!["version"]}: {line["code"]}")),
         "",
         Render(["node", ">version"],
             response["nodes"]!.AsArray().Select(line => (IReadOnlyList<string>)[Text(line!["node"]), $"{line["version"]}"])),

@@ -5,12 +5,13 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Http.Monitoring;
 using Analytics.Actors.Tool.Authoring;
+using Analytics.Actors.Tool.Cli.Administration.Deploying;
 using Analytics.Actors.Tool.Cli.Authoring;
 using static Analytics.Actors.Tool.Terminal.Tables;
 
 namespace Analytics.Actors.Tool.Cli.Administration;
 
-/// <summary>The <c>modules list, try, new, reload, skip</c> commands, for module authors and operators.</summary>
+/// <summary>The <c>modules list, try, new, deploy, rollback, reload, skip</c> commands, for module authors and operators.</summary>
 internal sealed class ModuleCommands(CliContext context)
 {
     private const string Root = "/api/v1";
@@ -19,14 +20,15 @@ internal sealed class ModuleCommands(CliContext context)
 
     public Command Command()
     {
-        var command = new Command("modules", "Create, try, list, reload and skip analysis modules.")
+        var command = new Command("modules", "Create, try, deploy and manage analysis modules.")
         {
-            List(), new TryCommand(context).Command(), New(), Reload(), Skip(),
+            List(), new TryCommand(context).Command(), New(), DeployCommands.Deploy(context), DeployCommands.Rollback(context), Reload(), Skip(),
         };
         HelpWithExamples.AddTo(command, """
             Examples:
               analytics modules new peak_power --python
               analytics modules try peak_power --records sample.jsonl
+              analytics modules deploy --comment "New forecast"
               analytics modules list --watch
             """);
         return command;

@@ -118,6 +118,23 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
         return await SendAsync(() => http.PostAsync(path, content, cancellation), cancellation).ConfigureAwait(false);
     }
 
+    /// <summary>Posts a large body. The node can refuse the request before the body is sent.</summary>
+    /// <param name="ended">Runs before any failure is reported.</param>
+    public Task<JsonNode?> UploadAsync(string path, HttpContent content, Action ended, CancellationToken cancellation) => SendAsync(
+        async () =>
+        {
+            using var request = new HttpRequestMessage(HttpMethod.Post, path) { Content = content, Headers = { ExpectContinue = true } };
+            try
+            {
+                return await http.SendAsync(request, cancellation).ConfigureAwait(false);
+            }
+            finally
+            {
+                ended();
+            }
+        },
+        cancellation);
+
     /// <summary>Returns null if the node rejected the request or did not respond. The reason has then been written to standard error.</summary>
     private async Task<JsonNode?> SendAsync(Func<Task<HttpResponseMessage>> request, CancellationToken cancellation)
     {

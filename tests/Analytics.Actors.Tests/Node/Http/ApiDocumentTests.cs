@@ -46,13 +46,16 @@ public sealed class ApiDocumentTests(LiveNodeFixture fixture) : IClassFixture<Li
             ["/api/v1/config/plan"] = pipeline,
             ["/api/v1/config/apply"] = pipeline,
             ["/api/v1/config/code"] = pipeline,
+            ["/api/v1/modules/prepare"] = """{"current": 1, "text": "{}", "restored": {}}""",
             ["/api/v1/cluster/down"] = """{"node": "node-1", "by": "anna"}""",
             ["/api/v1/cluster/leave"] = """{"node": "node-1", "by": "anna"}""",
         };
 
         List<string> wrong = [];
         // Run the commands after the queries, and the commands that stop the node last.
-        foreach (var (method, path, _) in api.Operations.OrderBy(operation => operation.Method == "GET" ? 0 : operation.Path.Contains("/cluster/") ? 2 : 1))
+        // DeploymentAccessTests validates the routes that need deployed code.
+        foreach (var (method, path, _) in api.Operations.Where(operation => operation.Right != "deploy")
+            .OrderBy(operation => operation.Method == "GET" ? 0 : operation.Path.Contains("/cluster/") ? 2 : 1))
         {
             // This node keeps no history. HistoryCommandTests validates that response, and FleetTests the CSV file.
             if (path.EndsWith("/history", StringComparison.Ordinal) || path.EndsWith(".csv", StringComparison.Ordinal)) continue;

@@ -32,7 +32,8 @@ internal sealed class OpenApiValidator
         from path in document["paths"]!.AsObject()
         from operation in path.Value!.AsObject()
         where operation.Value!["requestBody"] is not null
-        let content = Followed(operation.Value["requestBody"]!)["content"]![Json]!
+        let content = Followed(operation.Value["requestBody"]!)["content"]![Json]
+        where content is not null
         select (content["schema"]!, content["example"]!);
 
     /// <summary>Returns the path to request with GET, including the id if the route takes one.</summary>

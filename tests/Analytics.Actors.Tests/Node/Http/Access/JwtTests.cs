@@ -182,6 +182,24 @@ public sealed class JwtTests : IDisposable
         message.ShouldContain("rejected the token (--token or ANALYTICS_TOKEN): error=\"invalid_token\", error_description=\"The token expired at");
     }
 
+    [Theory]
+    [InlineData("", "analytics:steer", "steer")]
+    [InlineData("", "analytics:deploy", "deploy")]
+    [InlineData(""", "deploy": "releaser" """, "releaser", "deploy")]
+    [InlineData(""", "steer": "analytics:deploy" """, "analytics:deploy", "steer")]
+    public async Task Only_its_own_claim_value_grants_the_right_to_deploy(string keys, string scope, string right)
+    {
+        var file = Path.Combine(folder.FullName, "node.json");
+        await File.WriteAllTextAsync(file, $$"""
+            { "kafka": { "bootstrapServers": "127.0.0.1:9" }, "store": { "path": "unused.db" },
+              "http": { "jwt": { "issuer": "i", "audience": "a", "key": "{{new string('k', 40)}}"{{keys}} } } }
+            """);
+        var read = NodeConfiguration.Read(file, new Dictionary<string, string>(), []).Require().Access.Jwt!;
+        var options = issuer.Options with { AdminValue = read.AdminValue, DeployValue = read.DeployValue };
+        using var authorizer = new Authorizer(new AccessOptions { Jwt = options }, new LogLines(), TimeProvider.System);
+        AccessOptions.Name((await DecideAsync(authorizer, issuer.Token("eva", scope))).Caller!.Right!.Value).ShouldBe(right);
+    }
+
     private static async Task<AccessDecision> DecideAsync(Authorizer authorizer, string token) =>
         await authorizer.DecideAsync(new Credentials(new StringValues($"Bearer {token}"), null, IPAddress.Loopback), Right.Admin, true, CancellationToken.None);
 

@@ -1,0 +1,94 @@
+using Analytics.Actors.Core.Cluster;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Node.Hosting.Administration;
+using Analytics.Actors.Node.Hosting.Calls;
+using Analytics.Actors.Node.Hosting.Diagnostics;
+using Analytics.Actors.Node.LogEvents;
+using Analytics.Actors.Storage;
+
+namespace Analytics.Actors.Node.Hosting.Deployments;
+
+/// <summary>
+/// Returns a module to its previous code if this node suspends it during its trial. Every node may do so, and the store accepts only the first.
+/// The rollback ends the trial and starts no other, so the versions cannot alternate.
+/// </summary>
+internal sealed class AutomaticRollback(NodeContext node, SupervisedPool? pool, ConfigurationService configurations)
+{
+    public const string Author = "automatic rollback";
+
+    // The keys of a module that the code depends on, apart from its batch handler.
+    private static readonly string[] CodeKeys = ["code", "python", "settings", "files", "vectorized", "arrays"];
+
+    private readonly CheckpointStore store = node.Dependencies.Store;
+    private List<CodeTrial> trials = [];
+    private long trialsVersion;
+
+    /// <summary>Draws the conclusions from the calls of the modules on trial. The active version must not change while this method runs.</summary>
+    public async Task ReviewAsync(long version, CancellationToken cancellation)
+    {
+        if (pool is null) return;
+        if (version != trialsVersion)
+            (trials, trialsVersion) = ((await store.ReadTrialsAsync(cancellation).ConfigureAwait(false)).FindAll(trial => trial.Version <= version), version);
+        foreach (var trial in trials.ToList())
+        {
+            if (node.Pipeline.Modules.GetValueOrDefault(trial.Module) is not { Enabled: true } module) continue;
+            var statuses = new[] { module, module.Handler }.Where(code => code is not null).Select(code => pool.StatusOf(code!.Name)).ToList();
+            if (trial.HasPrevious && statuses.Find(status => status.Failure is not null).Failure is { } error)
+            {
+                if (await RollBackAsync(trial, module, version, SuspensionLog.Shorten(error), cancellation).ConfigureAwait(false)) return;
+                trials.Remove(trial);
+            }
+            else if (!trial.HasWorked && statuses.TrueForAll(status => status.HasWorked))
+            {
+                await store.MarkWorkedAsync(trial, cancellation).ConfigureAwait(false);
+                trials[trials.IndexOf(trial)] = trial with { HasWorked = true };
+            }
+        }
+    }
+
+    // Returns true if a newer version exists afterwards.
+    private async Task<bool> RollBackAsync(CodeTrial trial, ModuleConfiguration module, long version, string error, CancellationToken cancellation)
+    {
+        if (!(await store.ReadTrialsAsync(cancellation).ConfigureAwait(false)).Exists(open => (open.Module, open.Version) == (trial.Module, trial.Version)))
+            return false;
+        var pipeline = node.Pipeline;
+        var deployed = (await store.ReadConfigurationAsync(trial.Version, cancellation).ConfigureAwait(false))!;
+        // A later edit may be the cause of the failure. Its author also needs no right to select code.
+        if (PipelineEdits.Differences(deployed.Text, pipeline.Text).Exists(path => Concerns(path, module))) return false;
+
+        var previous = (await store.ReadConfigurationAsync(trial.Version - 1, cancellation).ConfigureAwait(false))!;
+        var notice = $"Module {module.Name} was rolled back to the code of version {previous.Number}, because the code of version {trial.Version} "
+            + $"was suspended: {error}";
+        var restored = new Dictionary<string, RestoredCode>(pipeline.Deployment.Restored) { [module.Name] = new(trial.PreviousArchive, notice) };
+        var code = pipeline.Deployment with { Restored = restored };
+        // Otherwise a module that is added later would get the withdrawn archive.
+        if (pipeline.Callables.All(other => other.Code is null || restored.ContainsKey(other.HandlerOf ?? other.Name)))
+            code = code with { Archive = trial.PreviousArchive };
+        var change = new DeploymentChange(code, new ClusterEvent("rolledBack", node.Options.NodeId, null, null, "", notice)) { EndedTrials = [module.Name] };
+
+        // The previous declaration may not fit the rest of the new pipeline, for example if it names a topic that is gone.
+        string[][] declaration = [["modules", module.Name]];
+        string[][] codeOnly = [.. CodeKeys.Select(key => (string[])["modules", module.Name, key]), ["modules", module.Name, "batch", "handler"]];
+        var reasons = "";
+        foreach (var paths in new[] { declaration, codeOnly })
+        {
+            var text = PipelineEdits.Restore(pipeline.Text, previous.Text, paths);
+            var applied = await configurations.ApplyAsync(text, version, Author, "", cancellation, change).ConfigureAwait(false);
+            if (applied.Version is not null)
+            {
+                node.Logger.ModuleRolledBack(notice);
+                node.Observer.AddProblem("outage", "", notice);
+            }
+
+            if ((applied.Version ?? applied.Conflict) is not null) return true;
+            reasons = string.Join("; ", applied.Planned.Problems.Select(problem => $"{problem}")
+                .Concat(applied.Planned.Plan?.Refused.Select(refusal => $"{refusal.What}: {refusal.Effect}") ?? []));
+        }
+
+        node.Observer.Warn($"Cannot roll module {module.Name} back automatically. Run \"analytics modules rollback\". Cause: {reasons}");
+        return false;
+    }
+
+    private static bool Concerns(string[] path, ModuleConfiguration module) =>
+        path is ["modules", var name, ..] ? name == module.Name : path is ["topics", var topic, ..] && module.Topics.Contains(topic);
+}

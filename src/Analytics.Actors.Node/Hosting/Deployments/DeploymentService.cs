@@ -1,0 +1,107 @@
+using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Cluster;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Node.Hosting.Administration;
+using Analytics.Actors.Node.Hosting.Calls;
+using Analytics.Actors.Node.Hosting.Reconfiguration;
+using Analytics.Actors.Node.Modules.Archives;
+using Analytics.Actors.Storage;
+
+namespace Analytics.Actors.Node.Hosting.Deployments;
+
+/// <summary>A pipeline with its code that is to follow the current version.</summary>
+/// <param name="Restores">The version to which a rollback returns, or null for a deployment.</param>
+internal sealed record Candidate(ConfigurationVersion Current, string Text, Deployment Code, long? Restores = null);
+
+/// <summary>Executes the steps of a deployment or a manual rollback that concern this node and the store.</summary>
+internal sealed class DeploymentService(NodeContext node, ConfigurationService configurations, ConfigurationWatcher watcher)
+{
+    private const int ShortHashLength = 12;
+
+    public CheckpointStore Store { get; } = node.Dependencies.Store;
+
+    /// <exception cref="ConfigurationRefusedException">A node of an earlier release may be running.</exception>
+    public async Task RequireUpgradeAsync(CancellationToken cancellation)
+    {
+        if (await Store.ReadNodesWithoutDeploymentsAsync(cancellation).ConfigureAwait(false) is not [_, ..] nodes) return;
+        throw new ConfigurationRefusedException($"The release on {string.Join(", ", nodes)} cannot run deployed code. Upgrade all nodes first. "
+            + "If a node is gone, run \"analytics cluster down NODE\".");
+    }
+
+    /// <inheritdoc cref="CodeCache.ReceiveAsync"/>
+    public async Task<ArchiveSummary> ReceiveAsync(Stream upload, CancellationToken cancellation)
+    {
+        await Store.RemoveUnusedArchivesAsync(null, cancellation).ConfigureAwait(false);
+        return await node.Archives.ReceiveAsync(upload, cancellation).ConfigureAwait(false);
+    }
+
+    public async Task<Candidate> ForDeploymentAsync(string text, string archive, CancellationToken cancellation)
+    {
+        var current = await ReadAsync(null, cancellation).ConfigureAwait(false);
+        return new Candidate(current, text, new Deployment(archive, current.Number + 1));
+    }
+
+    /// <param name="version">The version whose pipeline and code to restore. Null undoes the last deployment, and keeps the edits since then.</param>
+    /// <exception cref="ConfigurationRefusedException">There is no such version.</exception>
+    public async Task<Candidate> ForRollbackAsync(long? version, CancellationToken cancellation)
+    {
+        var current = await ReadAsync(null, cancellation).ConfigureAwait(false);
+        var origin = current.Deployment.Origin;
+        if (version is null && origin == 0)
+            throw new ConfigurationRefusedException("There is no deployment to undo. To return to an earlier pipeline, name its version.");
+        var target = await ReadAsync(version ?? origin - 1, cancellation).ConfigureAwait(false);
+        var text = target.Text;
+        if (version is null && await ReadAsync(origin, cancellation).ConfigureAwait(false) is var deployed && deployed.Text != current.Text)
+            text = PipelineEdits.Restore(current.Text, target.Text, PipelineEdits.Differences(target.Text, deployed.Text));
+        var restored = target.Deployment.Restored.ToDictionary(module => module.Key, module => module.Value with { Notice = "" }, StringComparer.Ordinal);
+        return new Candidate(current, text, target.Deployment with { Restored = restored }, target.Number);
+    }
+
+    /// <summary>Loads the code of the version that is to follow <paramref name="current"/>, and keeps it ready.</summary>
+    public async Task<CodeCheck> PrepareAsync(long current, string text, Deployment code, CancellationToken cancellation)
+    {
+        if (!node.Options.Roles.Shard) return CodeCheck.Empty;
+        // The result compares the new code with the running code, which must be that of the current version.
+        await watcher.ExpectAfterAsync(current, cancellation).ConfigureAwait(false);
+        await node.Modules.LoadedAsync().WaitAsync(cancellation).ConfigureAwait(false);
+        return await node.Modules.CheckAsync(text, code, prepares: true, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Stores the candidate as the next version, unless another version was stored in the meantime.</summary>
+    /// <param name="versions">The versions that all nodes have reported.</param>
+    /// <returns>The outcome, and a description of the changed code.</returns>
+    public async Task<(AppliedConfiguration Applied, string Summary)> CommitAsync(
+        Candidate candidate, IReadOnlyList<VersionChange> versions, string by, string comment, CancellationToken cancellation)
+    {
+        var changed = versions.Where(version => version.From != version.To).DistinctBy(version => version.Module).ToList();
+        var modules = changed.Count == 0 ? "no module version changed"
+            : string.Join(", ", changed.Select(version => $"{version.Module} {version.From ?? "none"} -> {version.To}"));
+        var source = candidate.Code.Archive is { } archive ? $"archive {archive[..ShortHashLength]}" : "the folders of the nodes";
+        var summary = candidate.Restores is { } restores ? $"rollback to version {restores}, {source}: {modules}" : $"{source}: {modules}";
+        var open = await Store.ReadTrialsAsync(cancellation).ConfigureAwait(false);
+        var happened = new ClusterEvent(candidate.Restores is null ? "deployed" : "rolledBack", node.Options.NodeId, null, null, by, summary);
+        var change = candidate.Restores is null
+            ? new DeploymentChange(candidate.Code, happened) { Trials = TrialsOf(candidate, versions, changed, open) }
+            // The code that an operator has rejected must not return.
+            : new DeploymentChange(candidate.Code, happened) { EndedTrials = [.. open.Select(trial => trial.Module)] };
+        return (await configurations.ApplyAsync(candidate.Text, candidate.Current.Number, by, comment, cancellation, change).ConfigureAwait(false), modules);
+    }
+
+    private static List<CodeTrial> TrialsOf(Candidate candidate, IReadOnlyList<VersionChange> versions, List<VersionChange> changed, List<CodeTrial> open)
+    {
+        var before = candidate.Current.Deployment;
+        // A version does not cover libraries and undeclared files. If only such files have changed, any module may be affected.
+        var affected = changed.Count > 0 ? changed : versions.DistinctBy(version => version.Module).Where(version =>
+            before.ArchiveOf(version.Module) != candidate.Code.Archive && !open.Exists(trial => trial.Module == version.Module && !trial.HasWorked));
+        return
+        [
+            .. affected.Select(module => new CodeTrial(
+                module.Module, candidate.Current.Number + 1,
+                HasPrevious: versions.Any(version => version.Module == module.Module && version.From is not null), before.ArchiveOf(module.Module))),
+        ];
+    }
+
+    private async Task<ConfigurationVersion> ReadAsync(long? number, CancellationToken cancellation) =>
+        await Store.ReadConfigurationAsync(number, cancellation).ConfigureAwait(false)
+        ?? throw new ConfigurationRefusedException($"Configuration version {number} was not found. \"analytics config show\" lists the versions.");
+}

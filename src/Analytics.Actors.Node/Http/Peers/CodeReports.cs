@@ -1,0 +1,21 @@
+using System.Text.Json.Nodes;
+using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Node.Hosting.Calls;
+
+namespace Analytics.Actors.Node.Http.Peers;
+
+/// <summary>The JSON in which a node reports whether it has loaded the code of a pipeline.</summary>
+internal static class CodeReports
+{
+    public static JsonObject ToJson(CodeCheck check) => new()
+    {
+        ["problems"] = new JsonArray([.. check.Problems.Select(one => new JsonObject { ["module"] = one.Module, ["problem"] = one.Problem })]),
+        ["versions"] = new JsonArray([.. check.Versions.Select(one => new JsonObject { ["module"] = one.Module, ["from"] = one.From, ["to"] = one.To })]),
+    };
+
+    public static IEnumerable<PlannedChange> Refusals(string node, JsonNode report) =>
+        report["problems"]!.AsArray().Select(one => new PlannedChange($"module {one!["module"]}", $"on {node}", $"{one["problem"]}"));
+
+    public static IEnumerable<VersionChange> Versions(JsonNode report) =>
+        report["versions"]!.AsArray().Select(one => new VersionChange($"{one!["module"]}", one["from"]?.ToString(), $"{one["to"]}"));
+}

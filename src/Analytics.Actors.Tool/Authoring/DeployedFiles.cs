@@ -1,0 +1,90 @@
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Modules;
+using Analytics.Actors.Node.Modules.Archives;
+
+namespace Analytics.Actors.Tool.Authoring;
+
+/// <summary>
+/// Selects the files that <c>modules deploy</c> uploads. It takes the whole folder of each module, because code can import and read files by
+/// computed names.
+/// </summary>
+internal sealed class DeployedFiles
+{
+    private static readonly EnumerationOptions Everything = new() { AttributesToSkip = 0, IgnoreInaccessible = false };
+
+    private readonly Dictionary<string, FileInfo> files = new(StringComparer.Ordinal);
+
+    private DeployedFiles()
+    {
+    }
+
+    /// <summary>Returns the files by their paths in the archive.</summary>
+    /// <exception cref="BadArgumentsException">A file is missing or cannot be uploaded.</exception>
+    public static IReadOnlyDictionary<string, FileInfo> Of(PipelineConfiguration pipeline, CodeOptions options)
+    {
+        var selected = new DeployedFiles();
+        HashSet<string> folders = [];
+        // A disabled module may be enabled later by "config apply".
+        var modules = pipeline.Modules.Values.SelectMany(module => new[] { module, module.Handler }).Where(module => module?.Code is not null);
+        foreach (var module in modules.Select(module => module!))
+        {
+            try
+            {
+                var (folder, file) = CodeFinder.FindFile(module.Code!, options);
+                // Every node has the shipped modules.
+                if (!options.Folders.Contains(folder)) continue;
+                if (folders.Add(folder)) selected.AddFolder(folder, new DirectoryInfo(folder));
+                if (module.Code!.Language == ModuleLanguage.CSharp) selected.AddBuildOutput(folder, file);
+                foreach (var needed in CodeFinder.FindDataFiles(module, file, options).Values.Prepend(file)) selected.Require(folder, needed);
+            }
+            catch (ModuleLoadException wrong)
+            {
+                if (module.Enabled) throw new BadArgumentsException($"Cannot deploy module {module.Name}: {wrong.Message}.");
+            }
+        }
+
+        return selected.files;
+    }
+
+    private static bool IsSkipped(FileSystemInfo entry) => entry.Name.StartsWith('.') || entry.Name == "__pycache__"
+        || File.Exists(Path.Combine(entry.FullName, "pyvenv.cfg")) || Directory.Exists(Path.Combine(entry.FullName, "conda-meta"));
+
+    // A test project's output alone can exceed the limit of an archive.
+    private static bool IsBuildOutput(DirectoryInfo folder) => folder.Name is "bin" or "obj" && folder.Parent!.EnumerateFiles("*.csproj").Any();
+
+    private static string NameOf(string root, string path) => Path.GetRelativePath(root, path).Replace(Path.DirectorySeparatorChar, '/');
+
+    private void AddBuildOutput(string root, string assembly)
+    {
+        var output = Directory.GetParent(assembly)!;
+        for (var folder = output; NameOf(root, folder.FullName) != "."; folder = folder.Parent!)
+            if (IsSkipped(folder)) return;
+        if (!files.ContainsKey(NameOf(root, assembly))) AddFolder(root, output);
+    }
+
+    private void AddFolder(string root, DirectoryInfo folder)
+    {
+        foreach (var entry in folder.EnumerateFileSystemInfos("*", Everything).Where(entry => !IsSkipped(entry)))
+        {
+            if (entry.LinkTarget is not null)
+                throw new BadArgumentsException($"Cannot deploy {entry.FullName}, because it is a link. Replace it with a copy, or move it out of the folder.");
+            if (entry is FileInfo file) Add(NameOf(root, file.FullName), file);
+            else if (!IsBuildOutput((DirectoryInfo)entry)) AddFolder(root, (DirectoryInfo)entry);
+        }
+    }
+
+    private void Add(string name, FileInfo file)
+    {
+        if (!files.TryAdd(name, file) && files[name].FullName != file.FullName)
+            throw new BadArgumentsException($"Cannot deploy both {files[name].FullName} and {file.FullName}, because the nodes get one folder. Rename one.");
+        if (files.Count > CodeArchive.FilesMax) throw CodeArchive.TooManyFiles();
+    }
+
+    private void Require(string root, string path)
+    {
+        if (files.ContainsKey(NameOf(root, path))) return;
+        throw new ModuleLoadException(
+            $"{path} is not uploaded, because it is hidden, in a virtual environment, in a build folder or outside {root}. Move the file");
+    }
+}

@@ -1,0 +1,164 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Modules.Archives;
+using Analytics.Actors.Tool.Authoring;
+using Analytics.Actors.Tool.RecordFiles;
+using Analytics.Actors.Tool.Terminal;
+using static Analytics.Actors.Tool.Terminal.Tables;
+
+namespace Analytics.Actors.Tool.Cli.Administration.Deploying;
+
+/// <summary>The commands <c>modules deploy</c> and <c>modules rollback</c>.</summary>
+internal sealed class DeployCommands
+{
+    private const string Root = "/api/v1/modules";
+    private const long LargeBytes = 10 << 20;
+
+    // The nodes read the archive from the store and load it within this time.
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(3), UploadTimeout = TimeSpan.FromHours(1);
+
+    private readonly CliContext context;
+    private readonly ApiView view;
+    private readonly Option<string> by = NodeClient.By("Operator name to record in the event log.");
+    private readonly Option<string> comment = new("--comment") { Description = "Comment to record in the configuration history." };
+    private readonly Option<int> wait = new("--wait") { Description = "Seconds to watch the nodes at most.", DefaultValueFactory = _ => 60 };
+
+    private DeployCommands(CliContext context, Command command)
+    {
+        this.context = context;
+        foreach (var option in (Option[])[by, comment, wait]) command.Add(option);
+        view = new ApiView(context, command, isWatched: false, RequestTimeout);
+    }
+
+    public static Command Deploy(CliContext context)
+    {
+        var file = new Argument<string?>("PIPELINE")
+        {
+            Description = "Pipeline file. [default: cluster-config/pipeline.json or pipeline.json in the current directory]",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        var expect = new Option<long?>("--expect") { Description = "Deploy only if this version is still the current version." };
+        var command = new Command("deploy", "Upload a pipeline with the code of its modules, and switch all nodes to it or none.") { file, expect };
+        var commands = new DeployCommands(context, command);
+        command.SetAction((parse, cancellation) => commands.DeployAsync(parse, parse.GetValue(file), parse.GetValue(expect), cancellation));
+        HelpWithExamples.AddTo(command, """
+            Examples:
+              analytics modules deploy --comment "New forecast"
+              analytics modules deploy other/pipeline.json --wait 300
+
+            The nodes need "code": { "deploy": true }, and the caller needs the right "deploy".
+            The exit code is 2 if the deployment was rejected. It is 1 if a module was rolled back or fails, or if a node does not run the version yet.
+            """);
+        return command;
+    }
+
+    public static Command Rollback(CliContext context)
+    {
+        var version = new Argument<long?>("VERSION")
+        {
+            Description = "The version whose pipeline and code to restore. [default: undo only the last deployment]",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        var command = new Command("rollback", "Return all nodes to earlier code from the store. No local files are needed.") { version };
+        var commands = new DeployCommands(context, command);
+        command.SetAction((parse, cancellation) =>
+            commands.SwitchAsync(parse, "rollback", new JsonObject { ["version"] = parse.GetValue(version) }, "", cancellation));
+        HelpWithExamples.AddTo(command, """
+            Examples:
+              analytics modules rollback
+              analytics modules rollback 7 --comment "The forecast is too high"
+            """);
+        return command;
+    }
+
+    private static FileStream Pack(string file, TextWriter error)
+    {
+        var archive = TemporaryFile.Create();
+        try
+        {
+            var files = DeployedFiles.Of(InputFiles.Pipeline(file), NodeConfiguration.CodeFor(file));
+            if (files.Count == 0)
+                throw new BadArgumentsException($"No module in {file} has code of its own. To apply the file, run \"analytics config apply\".");
+            if (files.Values.Sum(one => one.Length) is > LargeBytes and <= CodeArchive.BytesMax and var bytes)
+                error.WriteLine($"Packing and uploading {ArchiveUpload.Size(bytes)}.");
+            CodeArchive.Pack(files, archive);
+            return archive;
+        }
+        catch (Exception failure)
+        {
+            archive.Dispose();
+            if (failure is ArchiveRefusedException) throw new BadArgumentsException(failure.Message);
+            if (failure is IOException or UnauthorizedAccessException) throw new BadArgumentsException($"Cannot pack the code: {failure.Message}");
+            throw;
+        }
+    }
+
+    private static IEnumerable<string> Describe(JsonNode response, string size)
+    {
+        if (response["conflict"] is { } other)
+            return [$"Nothing was changed, because the current version is {other}. Check \"analytics config show\", and try again."];
+        var lines = ConfigCommands.DescribePlan(response);
+        if (IsTrue(response["unchanged"])) return lines.Append($"No changes. Version {response["current"]} has this pipeline and this code.");
+        if (!IsTrue(response["applied"])) return lines.Append($"Nothing was changed. Version {response["current"]} remains active.");
+        var (loaded, absent) = (response["loaded"]!.AsArray().Count, response["absent"]!.AsArray());
+        var what = response["restores"] is { } restores ? $"Version {response["version"]} restores version {restores}" : $"Version {response["version"]}";
+        return
+        [
+            .. lines,
+            Visible($"{what}: {response["summary"]}{size}. Loaded on {loaded} of {loaded + absent.Count} nodes."),
+            .. absent.Select(node => Visible($"{node} is not running. It gets the code from the store when it starts.")),
+        ];
+    }
+
+    private async Task<int> DeployAsync(ParseResult parse, string? file, long? expected, CancellationToken cancellation)
+    {
+        file ??= InputFiles.LocalPipeline
+            ?? throw new BadArgumentsException("The current directory has no cluster-config/pipeline.json or pipeline.json. Specify the pipeline file.");
+        var error = parse.InvocationConfiguration.Error;
+        var text = InputFiles.PipelineText(file);
+        JsonNode? uploaded;
+        await using (var archive = Pack(file, error))
+        {
+            using var http = NodeClient.Connect(parse, UploadTimeout);
+            var progress = new ProgressLine(error, context.IsRedrawn, context.Time, lineInterval: TimeSpan.FromSeconds(2));
+            using var content = new ArchiveUpload(archive, progress);
+            uploaded = await new NodeClient(http, error).UploadAsync($"{Root}/archives", content, progress.Clear, cancellation).ConfigureAwait(false);
+        }
+
+        if (uploaded is null) return CommandRoot.Failed;
+        var body = new JsonObject { ["text"] = text, ["archive"] = $"{uploaded["archive"]}", ["expected"] = expected };
+        var files = Number(uploaded["files"]);
+        var size = $" ({Count(files)} {(files == 1 ? "file" : "files")}, {ArchiveUpload.Size(Number(uploaded["bytes"]))})";
+        return await SwitchAsync(parse, "deploy", body, size, cancellation).ConfigureAwait(false);
+    }
+
+    private Task<int> SwitchAsync(ParseResult parse, string route, JsonObject body, string size, CancellationToken cancellation) =>
+        view.WithNodeAsync(parse, async node =>
+        {
+            (body["by"], body["comment"]) = (parse.GetValue(by), parse.GetValue(comment));
+            if (await node.GetAsync(DeploymentWatch.Route, cancellation).ConfigureAwait(false) is not { } before
+                || await node.PostAsync($"{Root}/{route}", body, cancellation).ConfigureAwait(false) is not { } response)
+                return CommandRoot.Failed;
+            await PrintAsync(parse, Describe(response, size)).ConfigureAwait(false);
+            var exitCode = IsTrue(response["applied"]) || IsTrue(response["unchanged"]) ? CommandRoot.Done : CommandRoot.BadArguments;
+            if (IsTrue(response["applied"]))
+            {
+                var (lines, isGood) = await new DeploymentWatch((long)Number(response["version"]), before, context.Time)
+                    .RunAsync(node, TimeSpan.FromSeconds(parse.GetValue(wait)), cancellation).ConfigureAwait(false);
+                await PrintAsync(parse, lines.Select(line => Visible(line))).ConfigureAwait(false);
+                response["observations"] = new JsonArray([.. lines.Select(line => (JsonNode)line)]);
+                if (!isGood) exitCode = CommandRoot.Failed;
+            }
+
+            if (view.AsJson(parse)) await parse.InvocationConfiguration.Output.WriteLineAsync(Json(response)).ConfigureAwait(false);
+            return exitCode;
+        });
+
+    private async Task PrintAsync(ParseResult parse, IEnumerable<string> lines)
+    {
+        if (view.AsJson(parse)) return;
+        foreach (var line in lines) await parse.InvocationConfiguration.Output.WriteLineAsync(view.Fit(line)).ConfigureAwait(false);
+        await parse.InvocationConfiguration.Output.FlushAsync().ConfigureAwait(false);
+    }
+}

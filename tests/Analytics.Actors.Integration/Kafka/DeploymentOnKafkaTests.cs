@@ -1,0 +1,167 @@
+using System.Text.Json.Nodes;
+using Analytics.Actors.Integration.Support;
+
+namespace Analytics.Actors.Integration.Kafka;
+
+/// <summary>Deploys code to node processes with separate folders, on a real Kafka and PostgreSQL and under traffic.</summary>
+[Collection(RealKafkaTests.Name)]
+[Trait(Tier.Trait, Tier.Gate)]
+public sealed class DeploymentOnKafkaTests(SharedKafka kafka) : IAsyncLifetime
+{
+    private const int Stations = 24;
+
+    private const string Topics = """ "topics": { "FEED": { "envelope": "list", "fields": ["n"], "start": "earliest" } } """;
+
+    private const string Pipeline = $$"""
+        {
+          {{Topics}},
+          "modules": {
+            "evaluation_model": { "topics": ["FEED"], "code": "python:model:f", "callTimeout": "5s", "batch": { "deadline": "10min" } },
+            "station_guidance": { "dependsOn": ["evaluation_model"], "code": "python:after:f", "batch": { "deadline": "10min" } }
+          }
+        }
+        """;
+
+    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(150);
+
+    private readonly TestFolder project = new();
+    private readonly CancellationTokenSource ending = new();
+    private Cluster cluster = null!;
+    private SourceProducer producer = null!;
+    private Task feeding = Task.CompletedTask;
+
+    public async Task InitializeAsync()
+    {
+        if (RealKafka.Current.SkipReason() is not null) return;
+        cluster = await Cluster.StartOnAsync(
+            kafka.Server, $$"""{ {{Topics}}, "modules": {} }""", false, $"store.url={await SharedPostgreSql.CreateDatabaseAsync()}", "code.deploy=true");
+        producer = new SourceProducer(cluster.Bootstrap, 1);
+        Directory.CreateDirectory(project.File("modules"));
+        await File.WriteAllTextAsync(project.File("pipeline.json"), Pipeline);
+        await File.WriteAllTextAsync(project.File("modules/after.py"), "def f(station_id, data): return {name: data[name] for name in ('calls', 'n', 'tag')}");
+    }
+
+    public async Task DisposeAsync()
+    {
+        await ending.CancelAsync();
+        await feeding;
+        producer?.Dispose();
+        if (cluster is not null) await cluster.DisposeAsync();
+        project.Dispose();
+        ending.Dispose();
+    }
+
+    [RealKafkaFact]
+    public async Task Good_unloadable_raising_and_hanging_code_cost_no_result()
+    {
+        cluster.ToleratesPauses = true;
+        await BeginAsync();
+        (await DeployAsync("good", 0)).ShouldMatch(@"Version 3: evaluation_model \w+ -> \w+ \(2 files, 1 KB\). Loaded on 3 of 3 nodes.\s+evaluation_model works.");
+        (await DeployAsync("bad", 2, atImport: "import missing_library")).ShouldMatch("on node-3: .*missing_library(?s:.*)Version 3 remains active");
+        (await DeployAsync("bad", 1, inCall: "raise ValueError('broken')")).ShouldMatch("rolled back to the code of version 3(?s:.*)none was lost");
+
+        // The rollback does not depend on the command.
+        Write("bad", inCall: "time.sleep(3600)");
+        using (var interrupted = await StartDeployAsync())
+        {
+            await interrupted.LineAsync(line => line.StartsWith("Version 6:", StringComparison.Ordinal), Limit);
+            interrupted.Send(Signal.Kill);
+        }
+
+        await Wait.UntilAsync(() => cluster.Nodes.Sum(node => node.Logged("ModuleRolledBack: ")) == 2, Limit, cluster.State);
+        (await RequireWholeUploadsAsync()).ShouldBe("good");
+        (await cluster.Nodes[0].GetAsync("api/v1/config"))!.Value.GetProperty("current").GetInt32().ShouldBe(7);
+    }
+
+    [RealKafkaFact]
+    public async Task Nodes_that_die_during_a_deployment_or_are_down_get_the_code_later_and_resharding_keeps_it()
+    {
+        await BeginAsync();
+        var (dying, gate) = (cluster.Nodes[2], project.File("loading"));
+        var deploying = DeployAsync(
+            "second", 0, atImport: $"open(r'{gate}', 'w').close()\nwhile not os.path.exists(r'{gate}.done'): time.sleep(0.05)");
+        await Wait.UntilAsync(() => File.Exists(gate), Limit, cluster.State);
+        // The node may have received the request, but it cannot have responded.
+        await dying.EndAsync(Signal.Kill);
+        await File.WriteAllTextAsync($"{gate}.done", "");
+        (await deploying).ShouldMatch(@"Loaded on 2 of 3 nodes.\s+node-3 is not running");
+        (await DeployAsync("third", 0)).ShouldContain("Loaded on 2 of");
+
+        await cluster.SettledAsync(Limit, cluster.Nodes[0], cluster.Nodes[1], Start("node-3"), Start("node-4"));
+        await cluster.FlowsAsync(3);
+        (await RequireWholeUploadsAsync()).ShouldBe("third");
+
+        await Task.WhenAll(cluster.Nodes.Select(node => node.StopAsync()));
+        await cluster.ReshardAsync(3);
+        cluster.StartNode("node-1", more: "shards=3");
+        await SendAsync();
+        (await RequireWholeUploadsAsync()).ShouldBe("third");
+    }
+
+    private Cluster.ClusterNode Start(string name) => cluster.StartNode(name, more: $"code.folders={Directory.CreateDirectory(project.File(name)).FullName}");
+
+    private async Task BeginAsync()
+    {
+        await cluster.SettledAsync(Limit, Start("node-1"), Start("node-2"), Start("node-3"));
+        Write("first");
+        using (var first = await StartDeployAsync("--wait", "0")) await first.LineAsync(line => line.StartsWith("Version 2:", StringComparison.Ordinal), Limit);
+        await Wait.UntilAsync(
+            async () => await cluster.Nodes[0].GetAsync("api/v1/deployment") is { } state
+                && state.GetProperty("nodes").EnumerateArray().Count(node => node.GetProperty("version").GetInt32() == 2) == 3,
+            Limit, cluster.State);
+        feeding = Task.Run(async () =>
+        {
+            using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(250));
+            while (!ending.IsCancellationRequested && await pace.WaitForNextTickAsync()) await SendAsync();
+        });
+        await cluster.FlowsAsync(2);
+    }
+
+    private Task<Acknowledged> SendAsync() => producer.SendAsync(Cluster.Feed, null,
+        $"[{string.Join(',', Enumerable.Range(0, Stations).Select(station => $$"""{"stationId":"S{{station}}","n":{{producer.Acknowledged.Count + 1}}}"""))}]");
+
+    private void Write(string tag, string atImport = "", string inCall = "pass") => File.WriteAllText(project.File("modules/model.py"), $$"""
+        import os, time
+        {{atImport}}
+        def f(station_id, data, state):
+            {{inCall}}
+            state["calls"] = state.get("calls", 0) + 1
+            return {"calls": state["calls"], "n": data["n"], "tag": "{{tag}}"}
+        """);
+
+    private async Task<AnalyticsProcess> StartDeployAsync(params string[] options) =>
+        AnalyticsProcess.Start(project.Path, ["modules", "deploy", "--address", $"{await cluster.Nodes[0].ApiAsync()}", .. options]);
+
+    private async Task<string> DeployAsync(string tag, int exitCode, string atImport = "", string inCall = "pass")
+    {
+        Write(tag, atImport, inCall);
+        using var command = await StartDeployAsync();
+        (await command.ExitAsync(Limit)).ShouldBe(exitCode, command.State());
+        return command.Output;
+    }
+
+    /// <summary>Ends the traffic, and requires one upload of each module per record, with all stations and their exact states.</summary>
+    /// <returns>The tag of the last record's results.</returns>
+    private async Task<string> RequireWholeUploadsAsync()
+    {
+        await ending.CancelAsync();
+        await feeding;
+        var count = producer.Acknowledged.Count;
+        List<JsonArray> uploads = [];
+        foreach (var topic in (string[])[Cluster.Evaluation, Cluster.Guidance])
+        {
+            await Wait.UntilAsync(() => (uploads = UploadsOf(topic)).Count >= count, Limit, () => $"{uploads.Count} of {count} uploads; {cluster.State()}");
+            uploads.Select(stations => string.Join(' ', stations.Select(station => $"{station!["n"]}:{station["calls"]}"))).ShouldBe(
+                Enumerable.Range(1, count).Select(number => string.Join(' ', Enumerable.Repeat($"{number}:{number}", Stations))), ignoreOrder: true);
+        }
+
+        return uploads.MaxBy(stations => (int)stations[0]!["n"]!)!.Select(station => $"{station!["tag"]}").Distinct().Single();
+    }
+
+    // A failover may send an upload again, with the same origin.
+    private List<JsonArray> UploadsOf(string topic) =>
+    [
+        .. cluster.Reader.Records.Where(record => record.Topic == topic).DistinctBy(record => record.Origin)
+            .Select(record => JsonNode.Parse(record.Value)!["stations"]!.AsArray()),
+    ];
+}

@@ -1,0 +1,165 @@
+using Analytics.Actors.Tests.Node.Http;
+
+namespace Analytics.Actors.Tests.Node.Hosting.Deployments;
+
+[Trait("Tier", "Component")]
+public sealed class AutomaticRollbackTests : IAsyncLifetime
+{
+    private const string Raises = "raise ValueError('bad <model>')";
+
+    private readonly DeploymentCluster cluster = new();
+
+    // The call fails while a service is down, which a file stands for.
+    private string NeedsService => $"assert not os.path.exists(r'{cluster.PathOf("down")}'), 'service is down'";
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await cluster.DisposeAsync();
+
+    [Fact]
+    public async Task A_module_that_raises_returns_to_its_previous_code_and_settings_while_the_other_keeps_its_new_code()
+    {
+        await cluster.BeginAsync(2);
+        await File.AppendAllTextAsync(cluster.PathOf("modules/other.py"), "\n# changed");
+        cluster.Write("bad", Raises, pipeline: DeploymentCluster.Text(""", "settings": { "suffix": "!" }"""));
+        var deploying = cluster.TryDeployAsync();
+        await cluster.Node.WaitUntilAsync("version 3", async () => await cluster.VersionAsync() == 3);
+        await cluster.SwitchedAsync();
+        var other = cluster.Node.Host.Context.Modules.All["other"];
+        await cluster.SendAsync("first");
+
+        const string Notice = "Module m was rolled back to the code of version 2, because the code of version 3 was suspended: ValueError: bad <model>";
+        var run = await deploying;
+        run.Code.ShouldBe(1, run.Output + run.Error);
+        run.Output.ShouldMatch($@"{Notice}.*\n\d+ calls were repeated, and none was lost.");
+        cluster.Node.Host.Context.Modules.All["other"].ShouldBeSameAs(other);
+        foreach (var command in (string[])["config show", "cluster tail --once", "cluster status"])
+            (await cluster.RunAsync(command.Split(' '))).Output.ShouldContain(Notice, customMessage: command);
+        cluster.Node.Host.Pipeline.Text.ShouldContain("The comment survives.");
+        cluster.Node.Host.Context.Observer.Metrics.Text.Render().ShouldContain("""data_analysis_module_rolled_back{module="m"} 1""");
+        foreach (var path in (string[])["/api/v1/deployment", "/api/v1/config", "/api/v1/events"])
+            new OpenApiValidator().Validate("get", path, 200, await cluster.Node.ReadAsync(path)).ShouldBeEmpty();
+        (await cluster.VersionAsync()).ShouldBe(4);
+
+        await cluster.DeployAsync("fixed");
+        await cluster.SendAsync("fixed");
+        cluster.Node.Host.Context.Observer.Metrics.Text.Render().ShouldContain("""data_analysis_module_rolled_back{module="m"} 0""");
+    }
+
+    [Fact, Trait("Tier", "Gate")]
+    public async Task The_trial_needs_no_command_and_outlasts_a_restart_and_ten_minutes_without_a_call()
+    {
+        await cluster.BeginAsync();
+        await cluster.DeployAsync("bad", Raises);
+        await cluster.ApplyAsync(DeploymentCluster.Text(otherRetries: "7"));
+        await cluster.StopAsync(cluster.Node);
+        cluster.Sql("UPDATE code_trial SET started_ms = 0");
+        await cluster.StartAsync();
+        await cluster.SendAsync("first");
+        cluster.Node.Host.Pipeline.Modules["other"].Retries.ShouldBe(7);
+    }
+
+    [Fact, Trait("Tier", "Gate")]
+    public async Task A_failing_batch_handler_rolls_its_module_back()
+    {
+        var text = DeploymentCluster.Text().Replace("""{ "deadline": "10min" } , "code": "python:other""", """{ "handler": "python:send:f" }, "code": "python:other""");
+        await cluster.BeginAsync();
+        foreach (var (code, isBad) in new[] { ("return {}", false), (Raises, true) })
+        {
+            await File.WriteAllTextAsync(cluster.PathOf("modules/send.py"), $"def f(batch_id, results): {code}");
+            await cluster.DeployAsync("first", pipeline: text);
+            for (var count = 0; count < 20; count++) await cluster.SendAsync();
+            await cluster.RequireUploadsAsync("first");
+            if (!isBad) await WorkedAsync("other");
+        }
+
+        await cluster.Node.Log.WaitFor("ModuleRolledBack");
+        (await cluster.StateAsync())["rolled_back"]!.AsArray().Select(one => (string?)one!["module"]).ShouldBe(["other"]);
+    }
+
+    [Fact, Trait("Tier", "Gate")]
+    public async Task If_the_previous_code_fails_too_the_module_stays_suspended_with_it()
+    {
+        await cluster.BeginAsync();
+        await cluster.DeployAsync("second", NeedsService);
+        await cluster.DeployAsync("third", NeedsService);
+        await File.WriteAllTextAsync(cluster.PathOf("down"), "");
+        await cluster.SendAsync();
+        await cluster.Node.Log.WaitFor("ModuleRolledBack");
+        await cluster.SwitchedAsync();
+        await RequireNoRollbackAsync(5, "second");
+    }
+
+    [Theory, Trait("Tier", "Gate")]
+    [InlineData("the trial is over")]
+    [InlineData("the module has not changed")]
+    [InlineData("an operator has edited the module")]
+    [InlineData("an operator has rolled back")]
+    public async Task An_outage_rolls_nothing_back_if(string situation)
+    {
+        await cluster.BeginAsync();
+        await cluster.DeployAsync("second", NeedsService);
+        await cluster.SendAsync("second");
+        await WorkedAsync("m");
+        if (situation.StartsWith("the ", StringComparison.Ordinal)) cluster.Sql("UPDATE code_trial SET started_ms = started_ms - 600000");
+        switch (situation)
+        {
+            case "the module has not changed":
+                await File.AppendAllTextAsync(cluster.PathOf("modules/other.py"), "\n# changed");
+                await cluster.DeployAsync("second", NeedsService);
+                break;
+            case "an operator has edited the module":
+                await cluster.ApplyAsync(DeploymentCluster.Text(""", "retries": 1"""));
+                break;
+            case "an operator has rolled back":
+                await cluster.DeployAsync("third");
+                (await cluster.RunAsync("modules", "rollback")).Code.ShouldBe(0);
+                break;
+        }
+
+        var version = await cluster.VersionAsync();
+        await File.WriteAllTextAsync(cluster.PathOf("down"), "");
+        await cluster.SendAsync();
+        await RequireNoRollbackAsync(version, "second");
+    }
+
+    [Fact, Trait("Tier", "Gate")]
+    public async Task A_changed_file_outside_the_module_version_puts_the_module_on_trial()
+    {
+        const string Reads = "assert open(os.path.dirname(__file__) + '/undeclared').read() == 'good'";
+        await cluster.BeginAsync();
+        foreach (var content in (string[])["good", "bad"])
+        {
+            await File.WriteAllTextAsync(cluster.PathOf("modules/undeclared"), content);
+            await cluster.DeployAsync("second", Reads);
+            await cluster.SendAsync("second");
+            if (content == "good") await WorkedAsync("m");
+        }
+
+        (await cluster.VersionAsync()).ShouldBe(5);
+    }
+
+    [Fact, Trait("Tier", "Gate")]
+    public async Task Only_the_code_returns_if_the_previous_declaration_names_a_topic_that_is_gone()
+    {
+        await cluster.BeginAsync();
+        await cluster.DeployAsync("second", pipeline: DeploymentCluster.Text(""", "requires": "any", "dependsOn": [{ "module": "other", "wait": false }]"""));
+        await cluster.DeployAsync("bad", Raises, DeploymentCluster.Text().Replace("\"other\":", "\"renamed\":").Replace("\"retries\": 2", "\"output\": \"MODULE-OUTPUT-OTHER\""));
+        await cluster.SendAsync("second");
+    }
+
+    private Task WorkedAsync(string module) => cluster.Node.WaitUntilAsync($"the store knows that {module} works", async () =>
+        (await cluster.StateAsync())["trials"]!.AsArray().Any(trial => (string?)trial!["module"] == module && (bool)trial["has_worked"]!));
+
+    private async Task RequireNoRollbackAsync(long version, string tag)
+    {
+        var host = cluster.Node.Host;
+        await cluster.Node.WaitUntilAsync("the code is blamed", () => Task.FromResult(host.Running!.Calls!.StatusOf("m").Failure is not null));
+        // Version checks and reviews alternate, so the node has reviewed the failure once it runs two further versions.
+        foreach (var retries in (string[])["8", "9"])
+            await cluster.ApplyAsync(host.Pipeline.Text.Replace($"\"retries\": {host.Pipeline.Modules["other"].Retries}", $"\"retries\": {retries}"));
+        (await cluster.VersionAsync()).ShouldBe(version + 2);
+        File.Delete(cluster.PathOf("down"));
+        await cluster.RequireUploadsAsync(tag);
+    }
+}

@@ -1,0 +1,96 @@
+using System.Runtime.CompilerServices;
+using System.Runtime.Loader;
+using Analytics.Actors.Core.Modules;
+
+namespace Analytics.Actors.Tests.Node.Hosting.Deployments;
+
+/// <summary>Tests that a node forgets replaced pipelines and code.</summary>
+[Trait("Tier", "Gate")]
+public sealed class DeploymentMemoryTests : IAsyncLifetime
+{
+    private readonly DeploymentCluster cluster = new();
+    private readonly List<WeakReference> contexts = [];
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await cluster.DisposeAsync();
+
+    [Fact]
+    public async Task Applied_versions_are_released()
+    {
+        await cluster.BeginAsync();
+        List<WeakReference> versions = [];
+        for (var retries = 3; retries < 13; retries++)
+        {
+            await cluster.ApplyAsync(DeploymentCluster.Text(otherRetries: $"{retries}"));
+            versions.Add(TrackText());
+        }
+
+        await CollectedAsync("the texts of old versions", () => versions.Count(version => version.IsAlive) <= 3);
+    }
+
+    [Fact]
+    public async Task An_idle_node_does_not_read_the_pipeline_again()
+    {
+        await cluster.BeginAsync();
+        cluster.Sql("ALTER TABLE configuration RENAME COLUMN text TO unreadable");
+        var copies = Path.GetDirectoryName(cluster.Node.Host.Context.Archives.FolderOf("any"))!;
+        // Only a poll that gets past the version restores the deleted copy.
+        Directory.Delete(Directory.GetDirectories(copies).Single(), recursive: true);
+        await cluster.Node.WaitUntilAsync("a poll", () => Task.FromResult(Directory.GetDirectories(copies).Any(copy => Path.GetFileName(copy).Length == 64)));
+    }
+
+    [Fact]
+    public async Task Replaced_CSharp_code_is_unloaded()
+    {
+        await cluster.BeginAsync();
+        const string Name = "DeployedCounter";
+        File.Copy(typeof(DeployedCounter).Assembly.Location, cluster.PathOf($"modules/{Name}.dll"));
+        for (var count = 0; count < 8; count++)
+        {
+            await cluster.DeployAsync("unused", pipeline: DeploymentCluster.Text($$""", "settings": { "tag": "C# {{count}}" }""")
+                .Replace("python:meter:f", $"csharp:{Name}.dll#{typeof(DeployedCounter).FullName}"));
+            await cluster.SendAsync($"C# {count}");
+            contexts.AddRange(TrackContexts(Name));
+        }
+
+        await CollectedAsync("the load contexts of old code", () => contexts.Count(context => context.IsAlive) <= 3);
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private List<WeakReference> TrackContexts(string name) =>
+    [
+        .. AssemblyLoadContext.All.Where(context => context.Name == name && contexts.TrueForAll(known => known.Target != context))
+            .Select(context => new WeakReference(context, trackResurrection: true)),
+    ];
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private WeakReference TrackText() => new(cluster.Node.Host.Pipeline.Text);
+
+    private Task CollectedAsync(string what, Func<bool> isCollected) => cluster.Node.WaitUntilAsync($"{what} are collected", () =>
+    {
+        GC.Collect();
+        GC.WaitForPendingFinalizers();
+        return Task.FromResult(isCollected());
+    });
+}
+
+/// <summary>A module with settings and a state, whose types the JSON serializer caches.</summary>
+public sealed class DeployedCounter(DeployedCounter.Options settings) : SynchronousModule
+{
+    public override string Name => "m";
+
+    public override ModuleResult Call(ModuleInput input, CancellationToken cancellation)
+    {
+        var state = new Count((input.DeserializeState<Count>()?.N ?? 0) + 1);
+        return ModuleResult.Write(json =>
+        {
+            json.WriteNumber("n", state.N);
+            json.WriteString("tag", settings.Tag);
+        }).WithSerializedState(state);
+    }
+
+    public sealed record Options(string Tag);
+
+    private sealed record Count([property: System.Text.Json.Serialization.JsonPropertyName("n")] int N);
+}

@@ -1,0 +1,179 @@
+using System.Net;
+using System.Net.Sockets;
+using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Tests.Node.Http;
+
+namespace Analytics.Actors.Tests.Node.Hosting.Deployments;
+
+/// <summary>Tests that deployments and manual rollbacks reach all nodes or none.</summary>
+[Trait("Tier", "Gate")]
+public sealed class DeploymentTests : IAsyncLifetime
+{
+    private readonly DeploymentCluster cluster = new();
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await cluster.DisposeAsync();
+
+    [Fact]
+    public async Task Code_with_files_and_a_handler_runs_on_all_nodes_and_survives_an_apply_and_a_restart()
+    {
+        await cluster.BeginAsync(2);
+        await File.WriteAllTextAsync(cluster.PathOf("modules/model.txt"), "trained");
+        await File.WriteAllTextAsync(cluster.PathOf("modules/send.py"), "def handle(batch_id, results): return {'count': len(results)}");
+        var text = DeploymentCluster.Text(""", "files": ["model.txt"]""")
+            .Replace("""{ "deadline": "10min" } , "code": "python:other""", """{ "handler": "python:send:handle" }, "code": "python:other""");
+        cluster.Write("\" + MODEL + \"", atImport: "MODEL = open(os.path.dirname(__file__) + '/model.txt').read()", pipeline: text);
+
+        var deploying = cluster.TryDeployAsync("--comment", "New model", "--by", "anna");
+        await cluster.Node.WaitUntilAsync("version 3", async () => await cluster.VersionAsync() == 3);
+        await cluster.SwitchedAsync();
+        await cluster.SendAsync("trained");
+        var run = await deploying;
+        run.Code.ShouldBe(0, run.Output + run.Error);
+        run.Output.ShouldMatch(@"Version 3: m \w{12} -> \w{12}, other \w{12} -> \w{12}\+\w{12} \(4 files, 1 KB\). Loaded on 2 of 2 nodes.\nm works.\nother works.");
+        (await cluster.RunAsync("cluster", "tail", "--once")).Output.ShouldMatch(@"deployed.*version 3 \(New model\): archive \w{12}: m .*by anna");
+        (await cluster.TryDeployAsync()).Output.ShouldStartWith("No changes. Version 3");
+
+        var reload = await cluster.RunAsync("modules", "reload", "m");
+        (reload.Code, reload.Output.Contains("analytics modules deploy", StringComparison.Ordinal)).ShouldBe((1, true));
+        await cluster.ApplyAsync(text.Replace("\"files\"", "\"settings\": { \"suffix\": \"!\" }, \"files\""));
+        Directory.Delete(cluster.PathOf("modules"), recursive: true);
+        await cluster.StopAsync(cluster.Node);
+        await cluster.StopAsync(cluster.Node);
+        await cluster.StartAsync();
+        await cluster.SendAsync("trained!");
+    }
+
+    [Theory]
+    [InlineData("python", "Python was not found")]
+    [InlineData("option", "deployed code is disabled")]
+    [InlineData("address", "did not respond")]
+    public async Task Nothing_changes_if_one_running_node_does_not_load_the_code(string fault, string reason)
+    {
+        using var closed = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        closed.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        var one = await cluster.StartAsync();
+        var two = await cluster.StartAsync(options => fault switch
+        {
+            "python" => options with { Code = options.Code with { Pythons = ["/no/python"] } },
+            "option" => options with { Code = new CodeOptions() },
+            _ => options with { Advertise = $"http://127.0.0.1:{((IPEndPoint)closed.LocalEndPoint!).Port}" },
+        });
+        await LiveNode.WaitBalancedAsync(one, two);
+
+        var run = await cluster.TryDeployAsync();
+        run.Code.ShouldBe(2, run.Output + run.Error);
+        run.Output.ShouldMatch($"on node-2: .*{reason}(?s:.*)Nothing was changed. Version 1 remains active.");
+        (await cluster.VersionAsync(), cluster.Sql("SELECT count(*) FROM code_chunk")).ShouldBe((1, 0L));
+    }
+
+    [Fact]
+    public async Task A_node_that_starts_later_gets_the_code_unless_it_disallows_deployed_code()
+    {
+        await cluster.BeginAsync();
+        await cluster.Node.WaitUntilAsync("the shards are registered", () =>
+            Task.FromResult(cluster.Node.Host.Connections!.Registrar.Rows.Any(row => row.Entry.Shards > 0)));
+        var refusing = await cluster.StartAsync(options => options with { Code = new CodeOptions() });
+        await refusing.WaitUntilAsync("the reason", async () =>
+            $"{(await refusing.GetAsync("/health")).Body["problems"]}".Contains("cannot load module m: deployed code is disabled", StringComparison.Ordinal));
+        await cluster.StopAsync(refusing);
+
+        await cluster.DeployAsync("second");
+        await LiveNode.WaitBalancedAsync(cluster.Node, await cluster.StartAsync());
+        await cluster.SendAsync("second");
+    }
+
+    [Fact]
+    public async Task Of_two_deployments_at_once_exactly_one_takes_effect()
+    {
+        await cluster.BeginAsync();
+        var other = await cluster.StartAsync();
+        await LiveNode.WaitBalancedAsync(cluster.Node, other);
+        string[] tags = ["left", "right"];
+        foreach (var tag in tags)
+        {
+            // Each import waits for the other one, so both deployments have read the same current version.
+            cluster.Write(tag, atImport: $"""
+                open(r'{cluster.PathOf(tag)}.loading', 'w').close()
+                while not all(os.path.exists(r'{cluster.PathOf("")}/' + tag + '.loading') for tag in ('left', 'right')): time.sleep(0.01)
+                """);
+            Directory.CreateDirectory(cluster.PathOf($"{tag}/modules"));
+            foreach (var file in (string[])["pipeline.json", "modules/meter.py", "modules/other.py"]) File.Copy(cluster.PathOf(file), cluster.PathOf($"{tag}/{file}"));
+        }
+
+        var runs = await Task.WhenAll(tags.Zip([cluster.Node, other], (tag, node) =>
+            Tool.Cli.CommandRun.AtAsync(node, "modules", "deploy", cluster.PathOf($"{tag}/pipeline.json"), "--wait", "0")));
+        var loser = runs.Single(run => run.Code == 2);
+        loser.Output.ShouldStartWith("Nothing was changed, because the current version is 3.");
+        await cluster.SwitchedAsync();
+        await cluster.SendAsync(tags[1 - Array.IndexOf(runs, loser)]);
+    }
+
+    [Fact]
+    public async Task A_rollback_undoes_one_deployment_after_the_other_and_keeps_later_edits()
+    {
+        await cluster.BeginAsync();
+        await cluster.DeployAsync("second");
+        await cluster.DeployAsync("third", pipeline: DeploymentCluster.Text(""", "settings": { "suffix": "!" }"""));
+        await cluster.ApplyAsync(DeploymentCluster.Text(""", "settings": { "suffix": "!" }""", otherRetries: "7"));
+        Directory.Delete(cluster.PathOf("modules"), recursive: true);
+
+        foreach (var (arguments, restored, tag, retries) in new (string[], int, string, int)[] { ([], 3, "second", 7), ([], 2, "first", 7), (["4"], 4, "third!", 2) })
+        {
+            var run = await cluster.RunAsync(["modules", "rollback", .. arguments]);
+            run.Code.ShouldBe(0, run.Output + run.Error);
+            run.Output.ShouldContain($"restores version {restored}: m ");
+            await cluster.SendAsync(tag);
+            cluster.Node.Host.Pipeline.Modules["other"].Retries.ShouldBe(retries);
+        }
+
+        (await cluster.RunAsync("modules", "rollback", "99")).Error.ShouldContain("version 99 was not found");
+        (await cluster.RunAsync("modules", "rollback", "1")).Code.ShouldBe(0);
+        (await cluster.RunAsync("modules", "rollback")).Error.ShouldContain("There is no deployment to undo");
+    }
+
+    [Fact]
+    public async Task Old_archives_and_their_copies_are_removed()
+    {
+        await cluster.BeginAsync();
+        for (var count = 0; count < 11; count++) await cluster.DeployAsync($"code {count}");
+        cluster.Sql("SELECT count(DISTINCT hash) FROM code_chunk").ShouldBe(10L);
+        var copies = Path.GetDirectoryName(cluster.Node.Host.Context.Archives.FolderOf("any"))!;
+        await cluster.Node.WaitUntilAsync("two copies", () => Task.FromResult(Directory.GetDirectories(copies).Length == 2));
+        (await cluster.RunAsync("modules", "rollback", "2")).Output.ShouldContain("It keeps the code of the last 10 deployments");
+
+        // A cleaner of temporary files must not cost more than a reload.
+        Directory.Delete(copies, recursive: true);
+        await cluster.Node.WaitUntilAsync("a new copy", () =>
+            Task.FromResult(Directory.Exists(cluster.Node.Host.Context.Archives.FolderOf(cluster.Node.Host.Pipeline.Deployment.Archive!))));
+        await cluster.SendAsync("code 10");
+        copies = Path.GetDirectoryName(cluster.Node.Host.Context.Archives.FolderOf("any"))!;
+        await cluster.StopAsync(cluster.Node);
+        Directory.Exists(copies).ShouldBeFalse();
+    }
+
+    [Fact]
+    public async Task A_damaged_archive_in_the_store_is_reported_and_a_rollback_still_works()
+    {
+        await cluster.BeginAsync();
+        await cluster.DeployAsync("second");
+        await cluster.StopAsync(cluster.Node);
+        cluster.Sql("UPDATE code_chunk SET bytes = x'00' WHERE hash = (SELECT archive FROM deployment WHERE version = 3)");
+        cluster.Sql("DELETE FROM code_trial");
+        await (await cluster.StartAsync()).WaitReadyAsync();
+        (await cluster.RunAsync("modules", "list")).Output.ShouldContain("is damaged in the store");
+        (await cluster.RunAsync("modules", "rollback")).Code.ShouldBe(0);
+        await cluster.SendAsync("first");
+    }
+
+    [Fact]
+    public async Task A_cluster_with_a_node_of_an_earlier_release_refuses_a_deployment()
+    {
+        await cluster.StartAsync();
+        await cluster.StopAsync(await cluster.StartAsync());
+        cluster.Sql($"UPDATE cluster_node SET supported_schema = 14, state = {(int)Actors.Core.Cluster.NodeState.Running} WHERE node = 'node-2'");
+        (await cluster.TryDeployAsync()).Error.ShouldContain("The release on node-2 cannot run deployed code");
+        (await cluster.VersionAsync()).ShouldBe(1);
+    }
+}
