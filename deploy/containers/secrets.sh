@@ -17,7 +17,7 @@ make() { # make NAME OWNER[:GROUP] MODE: writes standard input to the file
   echo "Created the secret $1."
 }
 
-for name in cluster ops; do
+for name in cluster ops deploy; do
   if missing "$name"; then openssl rand -hex 32 | make "$name" "$node" 0400; fi
 done
 if missing prometheus; then openssl rand -hex 32 | make prometheus "$prometheus:$node" 0440; fi

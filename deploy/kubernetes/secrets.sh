@@ -5,7 +5,7 @@ set -eu
 folder=$(dirname "$0")/production/secrets
 umask 077
 mkdir -p "$folder"
-for name in cluster ops prometheus; do
+for name in cluster ops deploy prometheus; do
   [ -s "$folder/$name" ] || openssl rand -hex 32 >"$folder/$name"
 done
 if [ -n "${DATABASE_URL-}" ]; then

@@ -101,6 +101,20 @@ tests:
           - exp_labels: { job: analytics, module: n, severity: page }
             exp_annotations: { summary: "n fails in every call, and its results are lost", command: analytics modules list }
 
+  - name: a module is rolled back until the next deployment
+    interval: 1m
+    input_series:
+      - { series: 'data_analysis_module_rolled_back{job="analytics", instance="a", module="m"}', values: 0x4 1x10 0x10 }
+    alert_rule_test:
+      - alertname: AnalyticsModuleRolledBack
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { job: analytics, module: m, severity: ticket }
+            exp_annotations: { summary: "The deployed code of m failed, and the cluster runs its previous code", command: analytics config show }
+      - alertname: AnalyticsModuleRolledBack
+        eval_time: 20m
+        exp_alerts: []
+
   - name: a warm start makes progress for 30 minutes and then stalls
     interval: 1m
     input_series:

@@ -63,6 +63,13 @@ groups:
           summary: "{{ $labels.module }} is suspended, and its calls wait"
           command: analytics modules list
 
+      - alert: AnalyticsModuleRolledBack
+        expr: max by (job, module) (data_analysis_module_rolled_back{job="analytics"}) > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: "The deployed code of {{ $labels.module }} failed, and the cluster runs its previous code"
+          command: analytics config show
+
       - alert: AnalyticsModuleFailing
         expr: max by (job, module) (data_analysis_module_failing{job="analytics"}) > 0
         for: 2m

@@ -52,13 +52,20 @@ shell_scripts() {
   shellcheck -x -e SC2317,SC2329 "${run[@]}" && shellcheck -x -s bash "${sourced[@]}"
 }
 
-kustomized() { # kustomized OVERLAY: builds the overlay with throwaway secrets
+kustomized() { # kustomized OVERLAY [SCRIPT]: builds the overlay with throwaway secrets, after sed has edited the overlay "production"
   local folder=$work/kubernetes
   mkdir -p "$folder"
   cp -r deploy/kubernetes/. "$folder"
   rm -rf "$folder/production/secrets"
   DATABASE_URL=postgres://none "$folder/secrets.sh" || return
+  sed -i -E "${2-}" "$folder/production/kustomization.yaml"
   kubectl kustomize "$folder/$1"
+}
+
+with_deployed_code() {
+  local built
+  built=$(kustomized production 's/# (components:|- secrets\/deploy)/\1/') || return
+  grep -q 'ANALYTICS__Code__Deploy' <<<"$built" && grep -q '^  deploy: ' <<<"$built" && [ "$(grep -c ANALYTICS__Http__Tokens <<<"$built")" = 1 ]
 }
 
 site() { # runs nginx -t with a temporary certificate and local addresses
@@ -114,6 +121,7 @@ check "lag for autoscaling (promtool)" scaling
 check "nginx" site
 if command -v kubectl >/dev/null 2>&1; then
   for overlay in production autoscaling; do check "manifests: $overlay (kustomize)" kustomized "$overlay"; done
+  check "manifests: production with deployed code (kustomize)" with_deployed_code
 else
   skip "Kubernetes manifests" "kubectl is not installed"
 fi
@@ -129,7 +137,7 @@ fi
 if docker compose version >/dev/null 2>&1; then
   compose=(docker compose -f deploy/containers/compose.yaml)
   check "compose file" "${compose[@]}" config --quiet
-  for overlay in dev test; do check "compose file: $overlay" "${compose[@]}" -f "deploy/containers/compose.$overlay.yaml" config --quiet; done
+  for overlay in dev test deploy; do check "compose file: $overlay" "${compose[@]}" -f "deploy/containers/compose.$overlay.yaml" config --quiet; done
 else
   skip "compose files" "docker compose is not installed"
 fi

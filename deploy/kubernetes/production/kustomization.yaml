@@ -4,6 +4,9 @@ kind: Kustomization
 namespace: analytics
 resources: [namespace.yaml, ../base]
 
+# To allow "analytics modules deploy", uncomment this line and secrets/deploy below.
+# components: [../deployed-code]
+
 # Add the image's name in your registry, for example newName: registry.example.org/analytics-actors
 images:
   - { name: analytics-actors, newTag: 0.8.0 }
@@ -17,6 +20,10 @@ configMapGenerator:
 # secrets.sh generates these files. They are not part of the repository.
 secretGenerator:
   - name: analytics-tokens
-    files: [secrets/cluster, secrets/ops, secrets/prometheus]
+    files:
+      - secrets/cluster
+      - secrets/ops
+      - secrets/prometheus
+      # - secrets/deploy
   - name: analytics-database
     envs: [secrets/database.env]
