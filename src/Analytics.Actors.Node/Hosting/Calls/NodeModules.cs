@@ -15,7 +15,7 @@ namespace Analytics.Actors.Node.Hosting.Calls;
 internal sealed record VersionChange(string Module, string? From, string To);
 
 /// <summary>The result of loading the code of a pipeline on one node.</summary>
-/// <param name="Problems">The modules that cannot be loaded, each with the reason.</param>
+/// <param name="Problems">The modules that cannot be loaded, each with the reason. An empty name stands for the whole pipeline.</param>
 internal sealed record CodeCheck(IReadOnlyList<(string Module, string Problem)> Problems, IReadOnlyList<VersionChange> Versions)
 {
     public static readonly CodeCheck Empty = new([], []);

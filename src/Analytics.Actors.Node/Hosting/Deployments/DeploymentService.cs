@@ -14,7 +14,8 @@ namespace Analytics.Actors.Node.Hosting.Deployments;
 internal sealed record Candidate(ConfigurationVersion Current, string Text, Deployment Code, long? Restores = null);
 
 /// <summary>Executes the steps of a deployment or a manual rollback that concern this node and the store.</summary>
-internal sealed class DeploymentService(NodeContext node, ConfigurationService configurations, ConfigurationWatcher watcher)
+internal sealed class DeploymentService(
+    NodeContext node, ConfigurationService configurations, ConfigurationWatcher watcher, ConfigurationVersions versions)
 {
     private const int ShortHashLength = 12;
 
@@ -60,6 +61,8 @@ internal sealed class DeploymentService(NodeContext node, ConfigurationService c
     /// <summary>Loads the code of the version that is to follow <paramref name="current"/>, and keeps it ready.</summary>
     public async Task<CodeCheck> PrepareAsync(long current, string text, Deployment code, CancellationToken cancellation)
     {
+        // The options of the nodes can differ, for example in their pools.
+        if (versions.Check(text, "the file").Problems is [_, ..] problems) return new CodeCheck([.. problems.Select(problem => ("", $"{problem}"))], []);
         if (!node.Options.Roles.Shard) return CodeCheck.Empty;
         // The result compares the new code with the running code, which must be that of the current version.
         await watcher.ExpectAfterAsync(current, cancellation).ConfigureAwait(false);
@@ -68,12 +71,12 @@ internal sealed class DeploymentService(NodeContext node, ConfigurationService c
     }
 
     /// <summary>Stores the candidate as the next version, unless another version was stored in the meantime.</summary>
-    /// <param name="versions">The versions that all nodes have reported.</param>
+    /// <param name="reported">The module versions that all nodes have reported.</param>
     /// <returns>The outcome, and a description of the changed code.</returns>
     public async Task<(AppliedConfiguration Applied, string Summary)> CommitAsync(
-        Candidate candidate, IReadOnlyList<VersionChange> versions, string by, string comment, CancellationToken cancellation)
+        Candidate candidate, IReadOnlyList<VersionChange> reported, string by, string comment, CancellationToken cancellation)
     {
-        var changed = versions.Where(version => version.From != version.To).DistinctBy(version => version.Module).ToList();
+        var changed = reported.Where(version => version.From != version.To).DistinctBy(version => version.Module).ToList();
         var modules = changed.Count == 0 ? "no module version changed"
             : string.Join(", ", changed.Select(version => $"{version.Module} {version.From ?? "none"} -> {version.To}"));
         var source = candidate.Code.Archive is { } archive ? $"archive {archive[..ShortHashLength]}" : "the folders of the nodes";
@@ -81,23 +84,26 @@ internal sealed class DeploymentService(NodeContext node, ConfigurationService c
         var open = await Store.ReadTrialsAsync(cancellation).ConfigureAwait(false);
         var happened = new ClusterEvent(candidate.Restores is null ? "deployed" : "rolledBack", node.Options.NodeId, null, null, by, summary);
         var change = candidate.Restores is null
-            ? new DeploymentChange(candidate.Code, happened) { Trials = TrialsOf(candidate, versions, changed, open) }
+            ? new DeploymentChange(candidate.Code, happened) { Trials = TrialsOf(candidate, reported, open) }
             // The code that an operator has rejected must not return.
             : new DeploymentChange(candidate.Code, happened) { EndedTrials = [.. open.Select(trial => trial.Module)] };
         return (await configurations.ApplyAsync(candidate.Text, candidate.Current.Number, by, comment, cancellation, change).ConfigureAwait(false), modules);
     }
 
-    private static List<CodeTrial> TrialsOf(Candidate candidate, IReadOnlyList<VersionChange> versions, List<VersionChange> changed, List<CodeTrial> open)
+    private static List<CodeTrial> TrialsOf(Candidate candidate, IReadOnlyList<VersionChange> reported, List<CodeTrial> open)
     {
         var before = candidate.Current.Deployment;
+        var modules = reported.ToLookup(version => version.Module);
+        var edits = PipelineEdits.Differences(candidate.Current.Text, candidate.Text);
+        var changed = modules.Where(module => module.Any(version => version.From != version.To)
+            || edits.Exists(path => path is ["modules", var name, "python" or "arrays"] && name == module.Key)).ToList();
         // A version does not cover libraries and undeclared files. If only such files have changed, any module may be affected.
-        var affected = changed.Count > 0 ? changed : versions.DistinctBy(version => version.Module).Where(version =>
-            before.ArchiveOf(version.Module) != candidate.Code.Archive && !open.Exists(trial => trial.Module == version.Module && !trial.HasWorked));
+        var affected = changed.Count > 0 ? changed : modules.Where(module =>
+            before.ArchiveOf(module.Key) != candidate.Code.Archive && !open.Exists(trial => trial.Module == module.Key && !trial.HasWorked));
         return
         [
             .. affected.Select(module => new CodeTrial(
-                module.Module, candidate.Current.Number + 1,
-                HasPrevious: versions.Any(version => version.Module == module.Module && version.From is not null), before.ArchiveOf(module.Module))),
+                module.Key, candidate.Current.Number + 1, HasPrevious: module.Any(version => version.From is not null), before.ArchiveOf(module.Key))),
         ];
     }
 

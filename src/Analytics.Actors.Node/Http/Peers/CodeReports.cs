@@ -14,7 +14,8 @@ internal static class CodeReports
     };
 
     public static IEnumerable<PlannedChange> Refusals(string node, JsonNode report) =>
-        report["problems"]!.AsArray().Select(one => new PlannedChange($"module {one!["module"]}", $"on {node}", $"{one["problem"]}"));
+        report["problems"]!.AsArray().Select(one =>
+            new PlannedChange($"{one!["module"]}" is { Length: > 0 } name ? $"module {name}" : "pipeline", $"on {node}", $"{one["problem"]}"));
 
     public static IEnumerable<VersionChange> Versions(JsonNode report) =>
         report["versions"]!.AsArray().Select(one => new VersionChange($"{one!["module"]}", one["from"]?.ToString(), $"{one["to"]}"));

@@ -64,7 +64,7 @@ public class AccessConfigurationTests
     [InlineData("\"http\": { \"tokens\": [{ \"name\": \"ops\", \"token\": \"hunter2 hunter2 hunter2\", \"rights\": \"read\" }] }", "http.tokens[0].token",
         "***", "16 to 500")]
     [InlineData("\"http\": { \"tokens\": [{ \"name\": \"ops\", \"token\": \"hunter2-hunter2-hunter2\", \"rights\": \"all\" }] }", "http.tokens[0].rights",
-        "***", "\"read\" or \"steer\"")]
+        "***", "\"read\", \"steer\" or \"deploy\"")]
     [InlineData("\"http\": { \"tokens\": [{ \"name\": \"ops\", \"rights\": \"read\" }] }", "http.tokens[0].token", "", "\"tokenFile\"")]
     [InlineData("\"http\": { \"tokens\": [{ \"name\": \"ops\", \"tokenFile\": \"/no/such/file\", \"rights\": \"read\" }] }", "http.tokens[0].tokenFile", "***",
         "cannot read the file /no/such/file")]

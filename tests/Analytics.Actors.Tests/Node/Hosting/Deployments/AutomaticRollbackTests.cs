@@ -148,6 +148,14 @@ public sealed class AutomaticRollbackTests : IAsyncLifetime
         await cluster.SendAsync("second");
     }
 
+    [Fact, Trait("Tier", "Gate")]
+    public async Task Another_interpreter_puts_the_module_on_trial()
+    {
+        await cluster.BeginAsync();
+        await cluster.DeployAsync("first", pipeline: DeploymentCluster.Text(""", "python": "python3" """));
+        (await cluster.StateAsync())["trials"]!.AsArray().Where(trial => (int)trial!["version"]! == 3).Select(trial => (string?)trial!["module"]).ShouldBe(["m"]);
+    }
+
     private Task WorkedAsync(string module) => cluster.Node.WaitUntilAsync($"the store knows that {module} works", async () =>
         (await cluster.StateAsync())["trials"]!.AsArray().Any(trial => (string?)trial!["module"] == module && (bool)trial["has_worked"]!));
 

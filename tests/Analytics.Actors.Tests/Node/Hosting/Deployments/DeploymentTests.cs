@@ -48,16 +48,19 @@ public sealed class DeploymentTests : IAsyncLifetime
     [Theory]
     [InlineData("python", "Python was not found")]
     [InlineData("option", "deployed code is disabled")]
+    [InlineData("pool", "must be a pool that the node configuration defines")]
     [InlineData("address", "did not respond")]
     public async Task Nothing_changes_if_one_running_node_does_not_load_the_code(string fault, string reason)
     {
         using var closed = new Socket(SocketType.Stream, ProtocolType.Tcp);
         closed.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        var one = await cluster.StartAsync();
+        var one = await cluster.StartAsync(options => options with { Pools = new Dictionary<string, int> { ["default"] = 4, ["gpu"] = 1 } });
+        if (fault == "pool") cluster.Write("first", pipeline: DeploymentCluster.Text(""", "pool": "gpu" """));
         var two = await cluster.StartAsync(options => fault switch
         {
             "python" => options with { Code = options.Code with { Pythons = ["/no/python"] } },
             "option" => options with { Code = new CodeOptions() },
+            "pool" => options,
             _ => options with { Advertise = $"http://127.0.0.1:{((IPEndPoint)closed.LocalEndPoint!).Port}" },
         });
         await LiveNode.WaitBalancedAsync(one, two);
