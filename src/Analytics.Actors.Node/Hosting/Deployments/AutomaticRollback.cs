@@ -54,11 +54,12 @@ internal sealed class AutomaticRollback(NodeContext node, SupervisedPool? pool, 
         var pipeline = node.Pipeline;
         var deployed = (await store.ReadConfigurationAsync(trial.Version, cancellation).ConfigureAwait(false))!;
         // A later edit may be the cause of the failure. Its author also needs no right to select code.
-        if (PipelineEdits.Differences(deployed.Text, pipeline.Text).Exists(path => Concerns(path, module))) return false;
+        if (PipelineEdits.Differences(deployed.Text, pipeline.Text).Exists(path => Concerns(path, module, pipeline))) return false;
 
         var previous = (await store.ReadConfigurationAsync(trial.Version - 1, cancellation).ConfigureAwait(false))!;
-        var notice = $"Module {module.Name} was rolled back to the code of version {previous.Number}, because the code of version {trial.Version} "
-            + $"was suspended: {error}";
+        // The folders may no longer have the files that the previous version loaded.
+        var target = trial.PreviousArchive is null ? "the files in the folders of the nodes" : $"the code of version {previous.Number}";
+        var notice = $"Module {module.Name} was rolled back to {target}, because the code of version {trial.Version} was suspended: {error}";
         var restored = new Dictionary<string, RestoredCode>(pipeline.Deployment.Restored) { [module.Name] = new(trial.PreviousArchive, notice) };
         var code = pipeline.Deployment with { Restored = restored };
         // Otherwise a module that is added later would get the withdrawn archive.
@@ -89,6 +90,18 @@ internal sealed class AutomaticRollback(NodeContext node, SupervisedPool? pool, 
         return false;
     }
 
-    private static bool Concerns(string[] path, ModuleConfiguration module) =>
-        path is ["modules", var name, ..] ? name == module.Name : path is ["topics", var topic, ..] && module.Topics.Contains(topic);
+    // Returns false only for a part of the pipeline that cannot change the module's calls.
+    private static bool Concerns(string[] path, ModuleConfiguration module, PipelineConfiguration pipeline)
+    {
+        List<ModuleConfiguration> upstream = [module];
+        for (var index = 0; index < upstream.Count; index++)
+            upstream.AddRange(upstream[index].DependsOn.Except(upstream.Select(known => known.Name)).Select(name => pipeline.Modules[name]).ToList());
+        return path switch
+        {
+            ["modules", var name, ..] => upstream.Exists(one => one.Name == name),
+            ["topics", var topic, ..] => upstream.Exists(one => one.Topics.Contains(topic)),
+            ["fleet", ..] => upstream.Exists(one => one.CalculatesUptime),
+            _ => true,
+        };
+    }
 }

@@ -94,6 +94,7 @@ public sealed class AutomaticRollbackTests : IAsyncLifetime
     [InlineData("the trial is over")]
     [InlineData("the module has not changed")]
     [InlineData("an operator has edited the module")]
+    [InlineData("an operator has edited a code table")]
     [InlineData("an operator has rolled back")]
     public async Task An_outage_rolls_nothing_back_if(string situation)
     {
@@ -110,6 +111,9 @@ public sealed class AutomaticRollbackTests : IAsyncLifetime
                 break;
             case "an operator has edited the module":
                 await cluster.ApplyAsync(DeploymentCluster.Text(""", "retries": 1"""));
+                break;
+            case "an operator has edited a code table":
+                await cluster.ApplyAsync(DeploymentCluster.Text().Replace("\"modules\":", """ "codeTables": { "kind": { "1": "fast" } }, "modules":"""));
                 break;
             case "an operator has rolled back":
                 await cluster.DeployAsync("third");
@@ -154,6 +158,20 @@ public sealed class AutomaticRollbackTests : IAsyncLifetime
         await cluster.BeginAsync();
         await cluster.DeployAsync("first", pipeline: DeploymentCluster.Text(""", "python": "python3" """));
         (await cluster.StateAsync())["trials"]!.AsArray().Where(trial => (int)trial!["version"]! == 3).Select(trial => (string?)trial!["module"]).ShouldBe(["m"]);
+    }
+
+    [Fact, Trait("Tier", "Gate")]
+    public async Task A_bad_first_deployment_returns_the_cluster_to_its_folders()
+    {
+        var own = Directory.CreateDirectory(cluster.PathOf("own")).FullName;
+        foreach (var file in Directory.GetFiles(cluster.PathOf("modules"))) File.Copy(file, Path.Combine(own, Path.GetFileName(file)));
+        await (await cluster.StartAsync(options => options with { Code = options.Code with { Folders = [own] } })).WaitReadyAsync();
+        await cluster.ApplyAsync(DeploymentCluster.Text());
+        await cluster.SendAsync("first");
+        await cluster.DeployAsync("bad", Raises);
+        await cluster.SendAsync("first");
+        (await cluster.RunAsync("config", "show")).Output.ShouldContain("Module m was rolled back to the files in the folders of the nodes");
+        (await cluster.RunAsync("modules", "reload", "m")).Code.ShouldBe(0);
     }
 
     private Task WorkedAsync(string module) => cluster.Node.WaitUntilAsync($"the store knows that {module} works", async () =>
