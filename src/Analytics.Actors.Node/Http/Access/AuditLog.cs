@@ -52,7 +52,7 @@ internal sealed class AuditLog(Action<ClusterEvent> report, string node, ILogger
     private static async Task<(string By, string Command)> ReadAsync(HttpContext context)
     {
         // An archive is too large to buffer.
-        var text = context.Request.HasJsonContentType() ? await ReadBodyAsync(context).ConfigureAwait(false) : "";
+        var text = context.GetEndpoint()?.Metadata.GetMetadata<RequiredContent>() is null ? await ReadBodyAsync(context).ConfigureAwait(false) : "";
         var by = "";
         try
         {

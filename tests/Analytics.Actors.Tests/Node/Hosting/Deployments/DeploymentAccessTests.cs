@@ -93,6 +93,14 @@ public sealed class DeploymentAccessTests : IAsyncLifetime
         new OpenApiValidator().Validate("post", "/api/v1/modules/archives", 200, (await PostAsync("modules/archives", Deploy, Zip(good))).Body).ShouldBeEmpty();
     }
 
+    [Fact]
+    public async Task Only_the_body_of_an_upload_is_left_out_of_the_audit_log()
+    {
+        await cluster.StartAsync(options => options with { Access = Access });
+        await PostAsync("modules/skip", Steer, new StringContent("""{"module": "target", "by": "anna"}""", Encoding.UTF8, "application/grpc"));
+        cluster.Node.Log.Of("Steered").ShouldHaveSingleItem().ShouldContain("target");
+    }
+
     private static StringContent Json(JsonObject body) => new(body.ToJsonString(), Encoding.UTF8, "application/json");
 
     private static ByteArrayContent Zip(byte[] bytes) => new(bytes) { Headers = { ContentType = new MediaTypeHeaderValue("application/zip") } };
