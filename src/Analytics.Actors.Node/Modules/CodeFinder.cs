@@ -13,7 +13,7 @@ namespace Analytics.Actors.Node.Modules;
 internal static partial class CodeFinder
 {
     // Modules that ship with the program are always allowed, like built-in modules.
-    private static readonly string Shipped = Path.Combine(AppContext.BaseDirectory, "cluster-config", CodeOptions.DefaultFolder);
+    public static readonly string Shipped = Path.Combine(AppContext.BaseDirectory, "cluster-config", CodeOptions.DefaultFolder);
 
     /// <summary>Returns the file with a module's code, and the allowed folder that contains the file.</summary>
     /// <exception cref="ModuleLoadException">The file was not found.</exception>

@@ -113,7 +113,7 @@ internal static class CommandRoot
             ([Trace()], "Show how records are processed, step by step."),
             ([Simulate(), FromWorkshop("replay")], "Send simulated or real station data to Kafka."));
         root.AddSection("modules",
-            ([new ModuleCommands(context).Command()], "Create, try, list and reload modules."),
+            ([new ModuleCommands(context).Command()], "Create, try, deploy and list modules."),
             ([new ExportCommand().Command(), new RecomputeCommand(context).Command()], "Write training examples; recompute past results."),
             ([FromWorkshop("evaluate")], "Backtest forecast modules on past records."));
         root.AddSection("inspect",

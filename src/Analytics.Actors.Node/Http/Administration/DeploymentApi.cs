@@ -110,6 +110,7 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
         var response = ConfigurationApi.Applied(applied);
         response["unchanged"] = isUnchanged;
         response["summary"] = summary;
+        response["deployed_version"] = candidate.Code.Origin;
         response["restores"] = candidate.Restores;
         response["loaded"] = new JsonArray([.. prepared.Loaded.Select(name => (JsonNode)name)]);
         response["absent"] = new JsonArray([.. prepared.Absent.Select(name => (JsonNode)name)]);

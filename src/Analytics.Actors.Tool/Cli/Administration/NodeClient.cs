@@ -110,6 +110,9 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
 
     private string reportedUnreachable = "";
 
+    /// <summary>True if the last response had a status from 400 to 499, so the request has changed nothing.</summary>
+    public bool WasRefused { get; private set; }
+
     public Task<JsonNode?> GetAsync(string path, CancellationToken cancellation) => SendAsync(() => http.GetAsync(path, cancellation), cancellation);
 
     public async Task<JsonNode?> PostAsync(string path, JsonObject body, CancellationToken cancellation)
@@ -138,9 +141,11 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
     /// <summary>Returns null if the node rejected the request or did not respond. The reason has then been written to standard error.</summary>
     private async Task<JsonNode?> SendAsync(Func<Task<HttpResponseMessage>> request, CancellationToken cancellation)
     {
+        WasRefused = false;
         try
         {
             using var response = await request().ConfigureAwait(false);
+            WasRefused = (int)response.StatusCode is >= 400 and < 500;
             var text = await response.Content.ReadAsStringAsync(cancellation).ConfigureAwait(false);
             var body = JsonNode.Parse(text, documentOptions: Deep);
             // A command may send two requests for one view. The same warning is printed only once, until all nodes respond again.

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Modules.Archives;
 using Analytics.Actors.Tool.Authoring;
 using Analytics.Actors.Tool.RecordFiles;
@@ -77,7 +78,9 @@ internal sealed class DeployCommands
         var archive = TemporaryFile.Create();
         try
         {
-            var files = DeployedFiles.Of(InputFiles.Pipeline(file), NodeConfiguration.CodeFor(file));
+            // The result must not depend on the current directory, whose default configuration may name the shipped modules.
+            var folders = CodeOptions.Beside(file).Folders.Union(NodeConfiguration.CodeFor(file).Folders.Except([CodeFinder.Shipped]));
+            var files = DeployedFiles.Of(InputFiles.Pipeline(file), new CodeOptions { Folders = [.. folders] });
             if (files.Count == 0)
                 throw new BadArgumentsException($"No module in {file} has code of its own. To apply the file, run \"analytics config apply\".");
             if (files.Values.Sum(one => one.Length) is > LargeBytes and <= CodeArchive.BytesMax and var bytes)
@@ -93,6 +96,8 @@ internal sealed class DeployCommands
             throw;
         }
     }
+
+    private static int ExitCodeAfterFailure(NodeClient node) => node.WasRefused ? CommandRoot.BadArguments : CommandRoot.Failed;
 
     private static IEnumerable<string> Describe(JsonNode response, string size)
     {
@@ -123,10 +128,11 @@ internal sealed class DeployCommands
             using var http = NodeClient.Connect(parse, UploadTimeout);
             var progress = new ProgressLine(error, context.IsRedrawn, context.Time, lineInterval: TimeSpan.FromSeconds(2));
             using var content = new ArchiveUpload(archive, progress);
-            uploaded = await new NodeClient(http, error).UploadAsync($"{Root}/archives", content, progress.Clear, cancellation).ConfigureAwait(false);
+            var node = new NodeClient(http, error);
+            uploaded = await node.UploadAsync($"{Root}/archives", content, progress.Clear, cancellation).ConfigureAwait(false);
+            if (uploaded is null) return ExitCodeAfterFailure(node);
         }
 
-        if (uploaded is null) return CommandRoot.Failed;
         var body = new JsonObject { ["text"] = text, ["archive"] = $"{uploaded["archive"]}", ["expected"] = expected };
         var files = Number(uploaded["files"]);
         var size = $" ({Count(files)} {(files == 1 ? "file" : "files")}, {ArchiveUpload.Size(Number(uploaded["bytes"]))})";
@@ -139,12 +145,12 @@ internal sealed class DeployCommands
             (body["by"], body["comment"]) = (parse.GetValue(by), parse.GetValue(comment));
             if (await node.GetAsync(DeploymentWatch.Route, cancellation).ConfigureAwait(false) is not { } before
                 || await node.PostAsync($"{Root}/{route}", body, cancellation).ConfigureAwait(false) is not { } response)
-                return CommandRoot.Failed;
+                return ExitCodeAfterFailure(node);
             await PrintAsync(parse, Describe(response, size)).ConfigureAwait(false);
             var exitCode = IsTrue(response["applied"]) || IsTrue(response["unchanged"]) ? CommandRoot.Done : CommandRoot.BadArguments;
             if (IsTrue(response["applied"]))
             {
-                var (lines, isGood) = await new DeploymentWatch((long)Number(response["version"]), before, context.Time)
+                var (lines, isGood) = await new DeploymentWatch(response, before, context.Time)
                     .RunAsync(node, TimeSpan.FromSeconds(parse.GetValue(wait)), cancellation).ConfigureAwait(false);
                 await PrintAsync(parse, lines.Select(line => Visible(line))).ConfigureAwait(false);
                 response["observations"] = new JsonArray([.. lines.Select(line => (JsonNode)line)]);

@@ -4,20 +4,22 @@ using static Analytics.Actors.Tool.Terminal.Tables;
 namespace Analytics.Actors.Tool.Cli.Administration.Deploying;
 
 /// <summary>Watches the cluster after a deployment, and says what it has seen. The cluster does not depend on it.</summary>
-/// <param name="before">The state before the deployment, from which the calls are counted.</param>
-internal sealed class DeploymentWatch(long version, JsonNode before, TimeProvider time)
+/// <param name="applied">The response to the deployment.</param>
+/// <param name="before">The state before the deployment.</param>
+internal sealed class DeploymentWatch(JsonNode applied, JsonNode before, TimeProvider time)
 {
     public const string Route = "/api/v1/deployment";
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
-    private JsonNode? state;
+    private readonly long version = (long)Number(applied["version"]);
+    private JsonNode? first, state;
 
     private IEnumerable<JsonNode> Trials => Items(state, "trials").Where(trial => Number(trial["version"]) == version);
 
-    private IEnumerable<JsonNode> RolledBack => IsReplaced ? [] : Items(state, "rolled_back");
+    private IEnumerable<JsonNode> RolledBack => Items(state, "rolled_back");
 
-    private bool IsReplaced => Number(state!["deployed_version"]) > version;
+    private bool IsReplaced => Number(state!["deployed_version"]) != Number(applied["deployed_version"]);
 
     private IEnumerable<string> Changed => Trials.Concat(RolledBack).Select(module => $"{module["module"]}").Distinct();
 
@@ -33,11 +35,12 @@ internal sealed class DeploymentWatch(long version, JsonNode before, TimeProvide
         {
             state = await node.GetAsync(Route, cancellation).ConfigureAwait(false);
             if (state is null) return ([$"Version {version} was stored, but this command cannot watch it. Run: analytics config show"], false);
+            first ??= state;
             if (IsSettled || time.GetElapsedTime(begun) >= limit) break;
             await Task.Delay(PollInterval, time, cancellation).ConfigureAwait(false);
         }
 
-        if (IsReplaced) return ([$"The deployment of version {state["deployed_version"]} has replaced it."], false);
+        if (IsReplaced) return ([$"Another deployment or rollback has replaced version {version}. Run: analytics config show"], false);
         List<string> lines = [.. Changed.SelectMany(module => Describe(module, time.GetElapsedTime(begun)))];
         if (string.Join(", ", Behind.Select(one => one["node"])) is { Length: > 0 } behind)
             lines.Add($"Version {state["version"]} is not yet active on {behind}. Check /health and the log there.");
@@ -57,9 +60,10 @@ internal sealed class DeploymentWatch(long version, JsonNode before, TimeProvide
         var failed = Failed(module);
         if (RolledBack.FirstOrDefault(notice => $"{notice["module"]}" == module) is { } rollback)
         {
+            var (repeated, lost) = (CountSince(before, module, "repeated_calls"), CountSince(before, module, "failed_calls"));
             yield return $"{rollback["text"]}";
             yield return ErrorOf(module) is { } again ? $"{module} has not recovered yet. Last error: {again}"
-                : $"{Calls(CountSince(module, "repeated_calls"), "was repeated")}, and {(failed == 0 ? "none was lost" : Calls(failed, "failed"))}.";
+                : $"{Calls(repeated, "was repeated")}, and {(lost == 0 ? "none was lost" : Calls(lost, "failed"))}.";
         }
         else if (ErrorOf(module) is { } error)
         {
@@ -72,24 +76,30 @@ internal sealed class DeploymentWatch(long version, JsonNode before, TimeProvide
         else
         {
             var isProtected = Trials.Any(trial => $"{trial["module"]}" == module && IsTrue(trial["has_previous"]));
-            yield return $"No call of {module} has succeeded within {watched.TotalSeconds:0} s{(failed == 0 ? "" : $", and {Calls(failed, "failed")}")}."
-                + (isProtected ? " If it is suspended, the cluster rolls it back." : "");
+            yield return $"No call of {Unproven(module) ?? module} has succeeded within {watched.TotalSeconds:0} s"
+                + (failed == 0 ? "." : $", and {Calls(failed, "failed")}.") + (isProtected ? " If it is suspended, the cluster rolls it back." : "");
         }
     }
 
-    // A node that is behind reports on other code.
-    private bool HasWorked(string module) => Items(state, "nodes").Except(Behind).SelectMany(node => LinesOf(node, module)).GroupBy(line => $"{line["module"]}")
-        .ToList() is [_, ..] parts && parts.TrueForAll(part => part.Any(line => IsTrue(line["has_worked"])));
+    private bool HasWorked(string module) => Unproven(module) is null;
+
+    // Returns the module or its batch handler if no node has seen it work. A node that is behind reports on other code.
+    private string? Unproven(string module)
+    {
+        var parts = Items(state, "nodes").Except(Behind).SelectMany(node => LinesOf(node, module)).ToLookup(line => $"{line["module"]}");
+        return parts.Count == 0 ? module : parts.FirstOrDefault(part => !part.Any(line => IsTrue(line["has_worked"])))?.Key;
+    }
 
     private string? ErrorOf(string module) =>
         Items(state, "nodes").SelectMany(node => LinesOf(node, module)).Select(line => line["last_error"]?.ToString()).OfType<string>().FirstOrDefault();
 
-    private double Failed(string module) => CountSince(module, "failed_calls");
+    // The previous code may have failed while the nodes were loading the new code.
+    private double Failed(string module) => CountSince(first!, module, "failed_calls");
 
-    private double CountSince(string module, string field) => Items(state, "nodes").Sum(node =>
+    private double CountSince(JsonNode start, string module, string field) => Items(state, "nodes").Sum(node =>
     {
         var now = LinesOf(node, module).Sum(line => Number(line[field]));
-        var then = LinesOf(Items(before, "nodes").FirstOrDefault(one => $"{one["node"]}" == $"{node["node"]}"), module).Sum(line => Number(line[field]));
+        var then = LinesOf(Items(start, "nodes").FirstOrDefault(one => $"{one["node"]}" == $"{node["node"]}"), module).Sum(line => Number(line[field]));
         // A node that has restarted counts from zero.
         return now < then ? now : now - then;
     });

@@ -137,6 +137,28 @@ public sealed class DeploymentTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_deployment_that_is_undone_while_it_is_watched_fails()
+    {
+        await cluster.BeginAsync();
+        cluster.Write("second");
+        var deploying = cluster.TryDeployAsync("--wait", "600");
+        await cluster.Node.WaitUntilAsync("version 3", async () => await cluster.VersionAsync() == 3);
+        (await cluster.RunAsync("modules", "rollback")).Code.ShouldBe(0);
+        var run = await deploying;
+        (run.Code, run.Lines[^1]).ShouldBe((1, "Another deployment or rollback has replaced version 3. Run: analytics config show"));
+    }
+
+    [Fact]
+    public async Task Shipped_modules_are_not_uploaded()
+    {
+        await (await cluster.StartAsync()).WaitReadyAsync();
+        cluster.Write("first", pipeline: DeploymentCluster.Text().Replace("python:other:f", "python:gun_states:gun_states"));
+        await cluster.TryDeployAsync("--wait", "0");
+        var copies = Path.GetDirectoryName(cluster.Node.Host.Context.Archives.FolderOf("any"))!;
+        Directory.GetFiles(copies, "*.py", SearchOption.AllDirectories).Select(Path.GetFileName).ShouldBe(["meter.py", "other.py"], ignoreOrder: true);
+    }
+
+    [Fact]
     public async Task Old_archives_and_their_copies_are_removed()
     {
         await cluster.BeginAsync();
