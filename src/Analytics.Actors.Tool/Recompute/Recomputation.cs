@@ -21,6 +21,13 @@ internal static class Recomputation
         foreach (var enabled in request.Pipeline.Callables)
             await RequireCodeAsync(enabled.Name, modules.ByName.GetValueOrDefault(enabled.Name), code, cancellation).ConfigureAwait(false);
 
+        foreach (var (name, version) in request.DeployedVersions)
+        {
+            if (ModuleVersions.NewestOf(modules.ByName.GetValueOrDefault(name)) is not { } local || local == version) continue;
+            await error.WriteLineAsync($"Warning: The local code of {name} has version {local}, but the cluster runs the deployed version {version}. "
+                + "This command uses the local code.").ConfigureAwait(false);
+        }
+
         var (stateful, _) = await modules.FindStateUseAsync(cancellation).ConfigureAwait(false);
         RecomputeObserver? run = null;
         await PastCalls.WithStateAsync(stateful, async () =>

@@ -14,6 +14,9 @@ internal sealed record RecomputeRequest(
     PipelineConfiguration Pipeline, long PipelineVersion, string Name, long SinceMs, long UntilMs, string? Station)
 {
     public ModuleConfiguration Module => Pipeline.Modules[Name];
+
+    /// <summary>The versions of the modules in the cluster. Empty unless the cluster has deployed code.</summary>
+    public IReadOnlyDictionary<string, string> DeployedVersions { get; init; } = new Dictionary<string, string>();
 }
 
 /// <summary>Collects the uploads of one module and time range from an offline run.</summary>

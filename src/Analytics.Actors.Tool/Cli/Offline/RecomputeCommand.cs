@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text;
+using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Node.Configuration;
@@ -7,6 +8,7 @@ using Analytics.Actors.Tool.Cli.Topics;
 using Analytics.Actors.Tool.Offline;
 using Analytics.Actors.Tool.Recompute;
 using Analytics.Actors.Tool.Terminal;
+using Analytics.Actors.Tool.Topics;
 using static Analytics.Actors.Tool.Recompute.Recomputation;
 
 namespace Analytics.Actors.Tool.Cli.Offline;
@@ -77,7 +79,10 @@ internal sealed class RecomputeCommand
         var request = new RecomputeRequest(
             source.Select([parse.GetValue(module)!]), target.PipelineVersion, parse.GetValue(module)!, range.SinceMs!.Value,
             Math.Min(range.UntilMs ?? long.MaxValue, nowMs + 1),
-            parse.GetValue(station) is { } id ? StationIds.InCase(id, target.Pipeline.IdCase) : null);
+            parse.GetValue(station) is { } id ? StationIds.InCase(id, target.Pipeline.IdCase) : null)
+        {
+            DeployedVersions = await DeployedVersionsAsync(target, cancellation).ConfigureAwait(false),
+        };
         var hasHandler = target.Pipeline.Modules[request.Name].Handler is not null;
         if (parse.GetValue(withHandler) && !hasHandler) throw new BadArgumentsException($"--with-handler: Module {request.Name} has no batch handler.");
         if (hasHandler && !parse.GetValue(withHandler)) await ExplainHandlerAsync(request, parse.GetValue(publish), error).ConfigureAwait(false);
@@ -104,6 +109,17 @@ internal sealed class RecomputeCommand
         await WriteAsync(uploads, path, output).ConfigureAwait(false);
         await (path == "-" ? error : output).WriteLineAsync($"Wrote {computed}{(path == "-" ? "" : $" to {path}")}.").ConfigureAwait(false);
         return CommandRoot.Done;
+    }
+
+    // After a rollback, the local folder still has the rejected code.
+    private static async Task<Dictionary<string, string>> DeployedVersionsAsync(KafkaTarget target, CancellationToken cancellation)
+    {
+        if (target.Node is not { } node
+            || (long?)(await KafkaTargetOptions.AskAsync(node, "deployment", cancellation).ConfigureAwait(false))?["deployed_version"] is not > 0)
+            return [];
+        var modules = await KafkaTargetOptions.AskAsync(node, "modules", cancellation).ConfigureAwait(false) as JsonArray ?? [];
+        return modules.Where(line => line!["versions"] is JsonObject { Count: > 0 })
+            .ToDictionary(line => $"{line!["module"]}", line => line!["versions"]!.AsObject().First().Key);
     }
 
     // A custom payload has no field for the revision, so consumers could not tell a past result from a current one.

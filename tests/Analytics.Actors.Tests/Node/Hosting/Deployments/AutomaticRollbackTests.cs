@@ -40,6 +40,8 @@ public sealed class AutomaticRollbackTests : IAsyncLifetime
         foreach (var path in (string[])["/api/v1/deployment", "/api/v1/config", "/api/v1/events"])
             new OpenApiValidator().Validate("get", path, 200, await cluster.Node.ReadAsync(path)).ShouldBeEmpty();
         (await cluster.VersionAsync()).ShouldBe(4);
+        (await cluster.RecomputeAsync("m")).Error.ShouldMatch(@"Warning: The local code of m has version \w+, but the cluster runs the deployed version");
+        (await cluster.RecomputeAsync("other")).Error.ShouldNotContain("Warning");
 
         await cluster.DeployAsync("fixed");
         await cluster.SendAsync("fixed");

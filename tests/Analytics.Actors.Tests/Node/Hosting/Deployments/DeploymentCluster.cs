@@ -84,6 +84,9 @@ internal sealed class DeploymentCluster : IAsyncDisposable
 
     public Task<CommandRun> RunAsync(params string[] words) => CommandRun.AtAsync(Node, words);
 
+    public Task<CommandRun> RecomputeAsync(string module) => RunAsync(
+        "recompute", "--module", module, "--since", "1h", "--out", "-", "--config", PathOf("node.json"), "--bootstrap", project.Broker.BootstrapServers);
+
     public Task<CommandRun> TryDeployAsync(params string[] options) => RunAsync(["modules", "deploy", PathOf("pipeline.json"), .. options]);
 
     /// <summary>Deploys module m without watching it, and waits until all nodes run the version.</summary>

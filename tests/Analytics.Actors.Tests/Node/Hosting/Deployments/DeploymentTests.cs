@@ -152,10 +152,8 @@ public sealed class DeploymentTests : IAsyncLifetime
     public async Task Shipped_modules_are_not_uploaded()
     {
         await (await cluster.StartAsync()).WaitReadyAsync();
-        cluster.Write("first", pipeline: DeploymentCluster.Text().Replace("python:other:f", "python:gun_states:gun_states"));
-        await cluster.TryDeployAsync("--wait", "0");
-        var copies = Path.GetDirectoryName(cluster.Node.Host.Context.Archives.FolderOf("any"))!;
-        Directory.GetFiles(copies, "*.py", SearchOption.AllDirectories).Select(Path.GetFileName).ShouldBe(["meter.py", "other.py"], ignoreOrder: true);
+        cluster.Write("first", pipeline: DeploymentCluster.Text().Replace("python:other:f\"", "python:gun_states:outages\", \"enabled\": false"));
+        (await cluster.TryDeployAsync("--wait", "0")).Output.ShouldContain("(2 files, 1 KB)");
     }
 
     [Fact]
