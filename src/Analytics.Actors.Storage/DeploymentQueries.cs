@@ -5,10 +5,10 @@ using Analytics.Actors.Core.Pipeline;
 namespace Analytics.Actors.Storage;
 
 /// <summary>The period after a deployment in which a suspension returns a changed module to its previous code.</summary>
-/// <param name="Version">The version of the deployment. The version before it has the previous code.</param>
-/// <param name="HasPrevious">False if there is no code to return to.</param>
+/// <param name="Version">The version of the deployment.</param>
+/// <param name="PreviousVersion">The version with the code to return to, or 0 if there is none.</param>
 /// <param name="HasWorked">True once the new code has succeeded on a node.</param>
-internal sealed record CodeTrial(string Module, long Version, bool HasPrevious, string? PreviousArchive, bool HasWorked = false)
+internal sealed record CodeTrial(string Module, long Version, long PreviousVersion, string? PreviousArchive, bool HasWorked = false)
 {
     /// <summary>A trial ends after this time, but not before the code has worked.</summary>
     public static readonly TimeSpan Duration = TimeSpan.FromMinutes(10);
@@ -36,7 +36,8 @@ internal static class DeploymentQueries
             $"SELECT module, archive, notice FROM restored_code WHERE version = {Applying}",
             row => KeyValuePair.Create(row.Text(0), new RestoredCode(Archive(row, 1), row.Text(2))), version);
         return await session.ReadAsync(
-            $"SELECT archive, origin FROM deployment WHERE version = {Applying}", row => new Deployment(Archive(row, 0), row.Integer(1)), version)
+            $"SELECT archive, origin, previous FROM deployment WHERE version = {Applying}",
+            row => new Deployment(Archive(row, 0), row.Integer(1)) { Previous = row.Integer(2) }, version)
             .ConfigureAwait(false) is [var deployment]
             ? deployment with { Restored = restored.ToDictionary(StringComparer.Ordinal) }
             : Deployment.None;
@@ -55,7 +56,8 @@ internal static class DeploymentQueries
         }
 
         session.Add(
-            "INSERT INTO deployment (version, archive, origin, summary) VALUES ($1, $2, $3, $4)", version, code.Archive ?? "", code.Origin, happened.Detail);
+            "INSERT INTO deployment (version, archive, origin, previous, summary) VALUES ($1, $2, $3, $4, $5)",
+            version, code.Archive ?? "", code.Origin, code.Previous, happened.Detail);
         foreach (var (module, restored) in code.Restored)
         {
             session.Add(
@@ -69,9 +71,9 @@ internal static class DeploymentQueries
         foreach (var trial in deployment.Trials)
         {
             session.Add(
-                "INSERT INTO code_trial (module, version, has_previous, previous_archive, has_worked, started_ms) "
+                "INSERT INTO code_trial (module, version, previous_version, previous_archive, has_worked, started_ms) "
                 + $"VALUES ($1, $2, $3, $4, $5, {session.NowMs})",
-                trial.Module, trial.Version, trial.HasPrevious, trial.PreviousArchive ?? "", trial.HasWorked);
+                trial.Module, trial.Version, trial.PreviousVersion, trial.PreviousArchive ?? "", trial.HasWorked);
         }
 
         var comment = change.Comment.Length == 0 ? "" : $" ({change.Comment})";
@@ -80,8 +82,8 @@ internal static class DeploymentQueries
     }
 
     public static ValueTask<List<CodeTrial>> ReadTrialsAsync(StoreSession session) => session.ReadAsync(
-        $"SELECT module, version, has_previous, previous_archive, has_worked FROM code_trial WHERE {IsOpen(session)} ORDER BY module",
-        row => new CodeTrial(row.Text(0), row.Integer(1), row.Boolean(2), Archive(row, 3), row.Boolean(4)));
+        $"SELECT module, version, previous_version, previous_archive, has_worked FROM code_trial WHERE {IsOpen(session)} ORDER BY module",
+        row => new CodeTrial(row.Text(0), row.Integer(1), row.Integer(2), Archive(row, 3), row.Boolean(4)));
 
     public static void MarkWorked(StoreSession session, CodeTrial trial) =>
         session.Add("UPDATE code_trial SET has_worked = $3 WHERE module = $1 AND version = $2", trial.Module, trial.Version, true);

@@ -337,10 +337,11 @@ internal static class Migrations
             // the folders of the nodes. No deployment is stored while a node with a lower supported_schema is alive.
             Sql: """
                 CREATE TABLE deployment (
-                    version  Long PRIMARY KEY,
-                    archive  Name NOT NULL,
-                    origin   Long NOT NULL,
-                    summary  Text NOT NULL
+                    version   Long PRIMARY KEY,
+                    archive   Name NOT NULL,
+                    origin    Long NOT NULL,
+                    previous  Long NOT NULL,
+                    summary   Text NOT NULL
                 );
 
                 CREATE TABLE restored_code (
@@ -354,7 +355,7 @@ internal static class Migrations
                 CREATE TABLE code_trial (
                     module            Name    PRIMARY KEY,
                     version           Long    NOT NULL,
-                    has_previous      Boolean NOT NULL,
+                    previous_version  Long    NOT NULL,
                     previous_archive  Name    NOT NULL,
                     has_worked        Boolean NOT NULL,
                     started_ms        Long    NOT NULL

@@ -10,6 +10,9 @@ internal sealed record Deployment(string? Archive, long Origin)
 {
     public static readonly Deployment None = new(null, 0);
 
+    /// <summary>The version to which a rollback returns by default, or 0 if there is none.</summary>
+    public long Previous { get; init; }
+
     /// <summary>The modules that run the code of an earlier version, by name.</summary>
     public IReadOnlyDictionary<string, RestoredCode> Restored { get; init; } = new Dictionary<string, RestoredCode>();
 

@@ -9,12 +9,14 @@ internal sealed class CodeVerdict
 
     private int probesLeft;
 
+    public bool WasCalled { get; set; }
+
     public bool HasWorked { get; private set; }
 
     /// <summary>The error for which the code was suspended, or null. A success clears it.</summary>
     public string? Failure { get; private set; }
 
-    public void Replaced() => (HasWorked, Failure, probesLeft) = (false, null, ProbesOfNewCode);
+    public void Replaced() => (WasCalled, HasWorked, Failure, probesLeft) = (false, false, null, ProbesOfNewCode);
 
     public void Succeeded() => (HasWorked, Failure) = (true, null);
 
@@ -32,4 +34,11 @@ internal sealed class CodeVerdict
 /// <param name="Failure">See <see cref="CodeVerdict.Failure"/>.</param>
 /// <param name="RepeatedCalls">The attempts that have failed or were canceled since the node started, and whose calls stayed pending.</param>
 /// <param name="FailedCalls">The calls that have ended with a failure since the node started.</param>
-internal readonly record struct CodeStatus(bool HasWorked, string? Failure, long RepeatedCalls, long FailedCalls);
+internal readonly record struct CodeStatus(bool HasWorked, string? Failure, long RepeatedCalls, long FailedCalls)
+{
+    /// <summary>True if a shard has requested a call of the current code.</summary>
+    public bool WasCalled { get; init; }
+
+    /// <summary>The calls that have succeeded since the node started.</summary>
+    public long SucceededCalls { get; init; }
+}

@@ -29,7 +29,7 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
 
     // The running calls whose failure would be evidence.
     private int witnesses;
-    private long maxPauseMs, lingerUntilMs, repeatedCalls, failedCalls, lastSuccessStartMs = long.MinValue;
+    private long maxPauseMs, lingerUntilMs, repeatedCalls, failedCalls, succeededCalls, lastSuccessStartMs = long.MinValue;
 
     // Set while the evidence is sufficient, but the control call may still refute it.
     private long? checkingSinceMs;
@@ -43,13 +43,17 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
 
     public FailureAccount Account { get; } = new(name, host);
 
-    public CodeStatus Status => new(verdict.HasWorked, verdict.Failure, repeatedCalls, failedCalls);
+    public CodeStatus Status => new(verdict.HasWorked, verdict.Failure, repeatedCalls, failedCalls)
+    {
+        WasCalled = verdict.WasCalled, SucceededCalls = succeededCalls,
+    };
 
     private bool MaySuspend => maxPauseMs > 0 && !isSkipping;
 
     public bool Admit(ModuleCall call)
     {
         (maxPauseMs, evidence.Messenger) = (call.Module.MaxPauseMs, call.Id.Shard);
+        verdict.WasCalled = true;
         if ((suspension is null ? probes.TakeOutcome(call) : CallOutcome.Deferred) is { } outcome)
         {
             host.Post(new CallReturned(call.Id, outcome, true));
@@ -75,6 +79,7 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
         else if (running.Remove(call, out var excuse))
         {
             if (call.HasWorked) witnesses--;
+            if (outcome.IsSuccess) succeededCalls++;
             if (outcome.IsSuccess && excuse == Excuse.None) Succeeded(call, null, startedMs, nowMs);
             if (outcome.IsSuccess || outcome.Kind == CallOutcomeKind.Deferred) host.Post(new CallReturned(call.Id, outcome, true));
             else Failed(new Failure(call, outcome, releases || excuse == Excuse.OldCode, startedMs), excuse, nowMs);

@@ -114,7 +114,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
             Progress = sources is null ? ReadProgress.None : new ReadProgress(router, sources.Hub.Consumers, sources.Opener, () => settings.Value),
             ConfigurationWatcher = watcher,
             Admin = new AdminServices(
-                configurations, new DeploymentService(context, configurations, watcher, versions),
+                configurations, new DeploymentService(context, configurations, watcher, versions, pool),
                 new PositionSetter(settings, dependencies.Store, connections.Lookup, sources?.Opener, dependencies.Time),
                 new DeadLetterService(options.NodeId, connections.Store.ShardsEver, settings, router, dependencies.Store, dependencies.Time, context.Logger),
                 new StationService(options, router, dependencies.Store, dependencies.Time)),

@@ -95,7 +95,7 @@ internal static partial class CodeFinder
                 : options.Folders.Select(folder => Path.Combine(folder, wanted)).FirstOrDefault(Directory.Exists))
             ?? throw new ModuleLoadException(
                 $"python \"{wanted}\" is neither an allowed interpreter (code.pythons: {string.Join(", ", options.Pythons)}) nor a virtual environment "
-                + "in one of code.folders");
+                + "in one of code.folders. Create it on the node, because a deployment does not upload it");
         allowed = InterpreterOf(allowed);
         IEnumerable<string> candidates = Directory.Exists(allowed) ? [Path.Combine(allowed, "bin", "python3"), Path.Combine(allowed, "bin", "python")]
             : allowed.Contains('/', StringComparison.Ordinal) ? [allowed]

@@ -143,7 +143,8 @@ internal static class ModuleScaffold
 
     private static IEnumerable<string> NextSteps(string name, string pipeline, TopicConfiguration topic) =>
     [
-        $"analytics config apply {pipeline}     # deploy the module to a running cluster",
+        $"analytics config apply {pipeline}     # add the module to a node that runs in this folder",
+        $"analytics modules deploy {pipeline}   # upload the module to a cluster",
         $"analytics modules try {name} --station ID --watch     # call it on every save, with a station's live data",
         // The simulated stations send only the default topics.
         .. topic is { Name: Topic, IsDerived: false } ? ["analytics demo     # run it with simulated stations"] : Array.Empty<string>(),

@@ -15,7 +15,7 @@ public abstract partial class StoreAdministrationTests
         var bytes = new byte[(2 << 20) + 5];
         new Random(89).NextBytes(bytes);
         await store.WriteArchiveAsync("a", new MemoryStream(bytes), default);
-        var trial = new CodeTrial("m", 1, true, null);
+        var trial = new CodeTrial("m", 1, 0, null);
         var code = new Deployment("a", 1) { Restored = new Dictionary<string, RestoredCode> { ["n"] = new(null, "notice") } };
         await DeployAsync(store, 0, code, trial);
         (await DeployAsync(store, 0, Deployment.None)).ShouldBe(new ConfigurationOutcome(false, 1));
@@ -48,7 +48,7 @@ public abstract partial class StoreAdministrationTests
         for (var version = 1; version <= 13; version++)
         {
             await store.WriteArchiveAsync($"{version}", new MemoryStream([1]), default);
-            await DeployAsync(store, version - 1, new Deployment($"{version}", version), version == 2 ? [new CodeTrial("m", 2, true, "1")] : []);
+            await DeployAsync(store, version - 1, new Deployment($"{version}", version), version == 2 ? [new CodeTrial("m", 2, 1, "1")] : []);
         }
 
         await store.RemoveUnusedArchivesAsync("refused", default);

@@ -12,7 +12,11 @@ namespace Analytics.Actors.Node.Hosting.Calls;
 
 /// <summary>The version of a module on a node, and the version that another pipeline would give it.</summary>
 /// <param name="From">Null if the node has not loaded the module.</param>
-internal sealed record VersionChange(string Module, string? From, string To);
+internal sealed record VersionChange(string Module, string? From, string To)
+{
+    /// <summary>True if the node has called the running code, and no call has succeeded.</summary>
+    public bool IsDoubtful { get; init; }
+}
 
 /// <summary>The result of loading the code of a pipeline on one node.</summary>
 /// <param name="Problems">The modules that cannot be loaded, each with the reason. An empty name stands for the whole pipeline.</param>

@@ -33,7 +33,7 @@ internal sealed class AutomaticRollback(NodeContext node, SupervisedPool? pool, 
         {
             if (node.Pipeline.Modules.GetValueOrDefault(trial.Module) is not { Enabled: true } module) continue;
             var statuses = new[] { module, module.Handler }.Where(code => code is not null).Select(code => pool.StatusOf(code!.Name)).ToList();
-            if (trial.HasPrevious && statuses.Find(status => status.Failure is not null).Failure is { } error)
+            if (trial.PreviousVersion > 0 && statuses.Find(status => status.Failure is not null).Failure is { } error)
             {
                 if (await RollBackAsync(trial, module, version, SuspensionLog.Shorten(error), cancellation).ConfigureAwait(false)) return;
                 trials.Remove(trial);
@@ -56,7 +56,7 @@ internal sealed class AutomaticRollback(NodeContext node, SupervisedPool? pool, 
         // A later edit may be the cause of the failure. Its author also needs no right to select code.
         if (PipelineEdits.Differences(deployed.Text, pipeline.Text).Exists(path => Concerns(path, module, pipeline))) return false;
 
-        var previous = (await store.ReadConfigurationAsync(trial.Version - 1, cancellation).ConfigureAwait(false))!;
+        var previous = (await store.ReadConfigurationAsync(trial.PreviousVersion, cancellation).ConfigureAwait(false))!;
         // The folders may no longer have the files that the previous version loaded.
         var target = trial.PreviousArchive is null ? "the files in the folders of the nodes" : $"the code of version {previous.Number}";
         var notice = $"Module {module.Name} was rolled back to {target}, because the code of version {trial.Version} was suspended: {error}";

@@ -15,7 +15,7 @@ internal sealed record Candidate(ConfigurationVersion Current, string Text, Depl
 
 /// <summary>Executes the steps of a deployment or a manual rollback that concern this node and the store.</summary>
 internal sealed class DeploymentService(
-    NodeContext node, ConfigurationService configurations, ConfigurationWatcher watcher, ConfigurationVersions versions)
+    NodeContext node, ConfigurationService configurations, ConfigurationWatcher watcher, ConfigurationVersions versions, SupervisedPool? pool)
 {
     private const int ShortHashLength = 12;
 
@@ -50,7 +50,7 @@ internal sealed class DeploymentService(
         var origin = current.Deployment.Origin;
         if (version is null && origin == 0)
             throw new ConfigurationRefusedException("There is no deployment to undo. To return to an earlier pipeline, name its version.");
-        var target = await ReadAsync(version ?? origin - 1, cancellation).ConfigureAwait(false);
+        var target = await ReadAsync(version ?? current.Deployment.Previous, cancellation).ConfigureAwait(false);
         var text = target.Text;
         if (version is null && await ReadAsync(origin, cancellation).ConfigureAwait(false) is var deployed && deployed.Text != current.Text)
             text = PipelineEdits.Restore(current.Text, target.Text, PipelineEdits.Differences(target.Text, deployed.Text));
@@ -63,11 +63,15 @@ internal sealed class DeploymentService(
     {
         // The options of the nodes can differ, for example in their pools.
         if (versions.Check(text, "the file").Problems is [_, ..] problems) return new CodeCheck([.. problems.Select(problem => ("", $"{problem}"))], []);
-        if (!node.Options.Roles.Shard) return CodeCheck.Empty;
+        if (pool is null) return CodeCheck.Empty;
         // The result compares the new code with the running code, which must be that of the current version.
         await watcher.ExpectAfterAsync(current, cancellation).ConfigureAwait(false);
         await node.Modules.LoadedAsync().WaitAsync(cancellation).ConfigureAwait(false);
-        return await node.Modules.CheckAsync(text, code, prepares: true, cancellation).ConfigureAwait(false);
+        var check = await node.Modules.CheckAsync(text, code, prepares: true, cancellation).ConfigureAwait(false);
+        return check with { Versions = [.. check.Versions.Select(version => version with { IsDoubtful = IsDoubtful(version.Module) })] };
+
+        bool IsDoubtful(string module) =>
+            node.Pipeline.Callables.Any(one => (one.HandlerOf ?? one.Name) == module && pool.StatusOf(one.Name) is { WasCalled: true, HasWorked: false });
     }
 
     /// <summary>Stores the candidate as the next version, unless another version was stored in the meantime.</summary>
@@ -83,8 +87,10 @@ internal sealed class DeploymentService(
         var summary = candidate.Restores is { } restores ? $"rollback to version {restores}, {source}: {modules}" : $"{source}: {modules}";
         var open = await Store.ReadTrialsAsync(cancellation).ConfigureAwait(false);
         var happened = new ClusterEvent(candidate.Restores is null ? "deployed" : "rolledBack", node.Options.NodeId, null, null, by, summary);
+        var trials = TrialsOf(candidate, reported, open);
+        var previous = trials.Select(trial => trial.PreviousVersion).Where(version => version > 0).Append(candidate.Current.Number).Min();
         var change = candidate.Restores is null
-            ? new DeploymentChange(candidate.Code, happened) { Trials = TrialsOf(candidate, reported, open) }
+            ? new DeploymentChange(candidate.Code with { Previous = previous }, happened) { Trials = trials }
             // The code that an operator has rejected must not return.
             : new DeploymentChange(candidate.Code, happened) { EndedTrials = [.. open.Select(trial => trial.Module)] };
         return (await configurations.ApplyAsync(candidate.Text, candidate.Current.Number, by, comment, cancellation, change).ConfigureAwait(false), modules);
@@ -100,11 +106,15 @@ internal sealed class DeploymentService(
         // A version does not cover libraries and undeclared files. If only such files have changed, any module may be affected.
         var affected = changed.Count > 0 ? changed : modules.Where(module =>
             before.ArchiveOf(module.Key) != candidate.Code.Archive && !open.Exists(trial => trial.Module == module.Key && !trial.HasWorked));
-        return
-        [
-            .. affected.Select(module => new CodeTrial(
-                module.Key, candidate.Current.Number + 1, HasPrevious: module.Any(version => version.From is not null), before.ArchiveOf(module.Key))),
-        ];
+        return [.. affected.Select(TrialOf)];
+
+        CodeTrial TrialOf(IGrouping<string, VersionChange> module) =>
+            // A fix for code that has been called and has never worked must not fall back to that code.
+            module.Any(version => version.IsDoubtful) && open.Find(trial => trial.Module == module.Key) is { HasWorked: false, PreviousVersion: > 0 } earlier
+                ? earlier with { Version = candidate.Current.Number + 1 }
+                : new CodeTrial(
+                    module.Key, candidate.Current.Number + 1, module.Any(version => version.From is not null) ? candidate.Current.Number : 0,
+                    before.ArchiveOf(module.Key));
     }
 
     private async Task<ConfigurationVersion> ReadAsync(long? number, CancellationToken cancellation) =>

@@ -52,6 +52,8 @@ internal static class ConfigurationApi
     private static async Task<PlannedConfiguration> CheckCodeAsync(
         IModuleAccess node, NodePeers peers, string text, PlannedConfiguration planned, bool prepares, CancellationToken cancellation)
     {
+        if (planned.IsUnchanged && node.Pipeline.Deployment.Archives.Any())
+            return planned with { Warnings = [.. planned.Warnings, "This command does not upload code. For changed code, run \"analytics modules deploy\"."] };
         if (planned.IsRefused || planned.IsUnchanged || !text.Contains("\"code\"", StringComparison.Ordinal)) return planned;
         var others = peers.Running.Where(other => other.Roles.Contains("shard")).Select(other => other.Node).ToList();
         var path = prepares ? "/api/v1/config/code?prepare=true" : "/api/v1/config/code";

@@ -111,6 +111,8 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
         response["unchanged"] = isUnchanged;
         response["summary"] = summary;
         response["deployed_version"] = candidate.Code.Origin;
+        response["changed"] = new JsonArray([.. prepared.Versions.Where(version => version.From != version.To).Select(version => version.Module).Distinct()
+            .Select(name => (JsonNode)name)]);
         response["restores"] = candidate.Restores;
         response["loaded"] = new JsonArray([.. prepared.Loaded.Select(name => (JsonNode)name)]);
         response["absent"] = new JsonArray([.. prepared.Absent.Select(name => (JsonNode)name)]);
@@ -144,6 +146,7 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
                 ["module"] = module.Name,
                 ["has_worked"] = status.HasWorked,
                 ["last_error"] = outage is null ? null : SuspensionLog.Shorten(outage.LastError),
+                ["succeeded_calls"] = status.SucceededCalls,
                 ["repeated_calls"] = status.RepeatedCalls,
                 ["failed_calls"] = status.FailedCalls,
             };
@@ -168,7 +171,7 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
             ["archive"] = deployment.Archive,
             ["trials"] = new JsonArray([.. trials.Select(trial => new JsonObject
             {
-                ["module"] = trial.Module, ["version"] = trial.Version, ["has_previous"] = trial.HasPrevious, ["has_worked"] = trial.HasWorked,
+                ["module"] = trial.Module, ["version"] = trial.Version, ["has_previous"] = trial.PreviousVersion > 0, ["has_worked"] = trial.HasWorked,
             })]),
             ["rolled_back"] = new JsonArray([.. deployment.Notices.Select(notice => new JsonObject { ["module"] = notice.Module, ["text"] = notice.Text })]),
             ["nodes"] = new JsonArray([.. responses.Received.Select(response => response.Body.DeepClone())]),

@@ -125,6 +125,7 @@ internal static class WorkViews
                     node, handler, (busy, Math.Max(queued, openBatches.GetValueOrDefault(handler.Name) - busy)));
             }
 
+            foreach (var notice in node.Pipeline.Deployment.Notices.Where(notice => notice.Module == module.Name)) shown["rolled_back"] = notice.Text;
             OutageView.Write(outages.Where(outage => outage.Concerns(module.Name)), shown);
             if (Problem(node, module) is { } problem) shown["problem"] = problem;
             return (JsonNode)shown;

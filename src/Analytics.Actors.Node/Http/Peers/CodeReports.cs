@@ -10,7 +10,10 @@ internal static class CodeReports
     public static JsonObject ToJson(CodeCheck check) => new()
     {
         ["problems"] = new JsonArray([.. check.Problems.Select(one => new JsonObject { ["module"] = one.Module, ["problem"] = one.Problem })]),
-        ["versions"] = new JsonArray([.. check.Versions.Select(one => new JsonObject { ["module"] = one.Module, ["from"] = one.From, ["to"] = one.To })]),
+        ["versions"] = new JsonArray([.. check.Versions.Select(one => new JsonObject
+        {
+            ["module"] = one.Module, ["from"] = one.From, ["to"] = one.To, ["doubtful"] = one.IsDoubtful,
+        })]),
     };
 
     public static IEnumerable<PlannedChange> Refusals(string node, JsonNode report) =>
@@ -18,5 +21,6 @@ internal static class CodeReports
             new PlannedChange($"{one!["module"]}" is { Length: > 0 } name ? $"module {name}" : "pipeline", $"on {node}", $"{one["problem"]}"));
 
     public static IEnumerable<VersionChange> Versions(JsonNode report) =>
-        report["versions"]!.AsArray().Select(one => new VersionChange($"{one!["module"]}", one["from"]?.ToString(), $"{one["to"]}"));
+        report["versions"]!.AsArray().Select(one =>
+            new VersionChange($"{one!["module"]}", one["from"]?.ToString(), $"{one["to"]}") { IsDoubtful = (bool)one["doubtful"]! });
 }

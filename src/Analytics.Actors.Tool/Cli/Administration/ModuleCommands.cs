@@ -61,7 +61,7 @@ internal sealed class ModuleCommands(CliContext context)
     {
         var lines = modules.AsArray().SelectMany(module => WithHandler(module!)).ToList();
         var problems = lines.SelectMany(
-            module => OutagesOf(module).Select(outage => outage.Text)
+            module => OutagesOf(module).Select(outage => outage.Text).Concat(module["rolled_back"] is { } notice ? [$"{notice}"] : [])
                 .Concat((module["problems"] as JsonArray ?? []).Select(problem => $"{module["module"]} on {problem}"))).ToList();
         var table = Render(
             ["module", "state", "code…", "?version…", "?>processes", "?>memory", ">calls", ">errors", "?>running", "?>waiting", ">mean"],

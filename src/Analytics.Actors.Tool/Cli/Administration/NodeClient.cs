@@ -109,6 +109,7 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
     private static readonly JsonDocumentOptions Deep = new() { MaxDepth = 256 };
 
     private string reportedUnreachable = "";
+    private bool hasResponded;
 
     /// <summary>True if the last response had a status from 400 to 499, so the request has changed nothing.</summary>
     public bool WasRefused { get; private set; }
@@ -145,7 +146,7 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
         try
         {
             using var response = await request().ConfigureAwait(false);
-            WasRefused = (int)response.StatusCode is >= 400 and < 500;
+            (hasResponded, WasRefused) = (true, (int)response.StatusCode is >= 400 and < 500);
             var text = await response.Content.ReadAsStringAsync(cancellation).ConfigureAwait(false);
             var body = JsonNode.Parse(text, documentOptions: Deep);
             // A command may send two requests for one view. The same warning is printed only once, until all nodes respond again.
@@ -194,7 +195,7 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
     private string Reason(HttpRequestException failure) => failure.InnerException switch
     {
         // A TLS port ends a plaintext request in this way.
-        _ when failure.HttpRequestError == HttpRequestError.ResponseEnded && http.BaseAddress is { Scheme: "http" } plain =>
+        _ when !hasResponded && failure.HttpRequestError == HttpRequestError.ResponseEnded && http.BaseAddress is { Scheme: "http" } plain =>
             $"The server closed the connection, so it may require TLS. Try --address https://{plain.Authority}, and add --ca FILE if this machine does not "
             + "trust the server's certificate.",
         null or SocketException => failure.Message,

@@ -9,7 +9,7 @@ public sealed class CodeVerdictTests
 
     private readonly SupervisorBench bench = new();
 
-    private CodeStatus Status => bench.Supervisor.StatusOf("m");
+    private CodeStatus Status => bench.Supervisor.StatusOf("m") with { WasCalled = false, SucceededCalls = 0 };
 
     [Fact]
     public void A_suspension_blames_the_code_until_a_call_succeeds()

@@ -49,7 +49,8 @@ internal sealed class DeployCommands
               analytics modules deploy other/pipeline.json --wait 300
 
             The nodes need "code": { "deploy": true }, and the caller needs the right "deploy".
-            The exit code is 2 if the deployment was rejected. It is 1 if a module was rolled back or fails, or if a node does not run the version yet.
+            The exit code is 2 if the deployment was rejected. It is 1 if a module was rolled back or fails more often than before, or if a node
+            does not run the version yet. It is 0 if no call has ended within --wait.
             """);
         return command;
     }
@@ -144,7 +145,7 @@ internal sealed class DeployCommands
         {
             (body["by"], body["comment"]) = (parse.GetValue(by), parse.GetValue(comment));
             if (await node.GetAsync(DeploymentWatch.Route, cancellation).ConfigureAwait(false) is not { } before
-                || await node.PostAsync($"{Root}/{route}", body, cancellation).ConfigureAwait(false) is not { } response)
+                || await PostAsync(parse, node, route, body, cancellation).ConfigureAwait(false) is not { } response)
                 return ExitCodeAfterFailure(node);
             await PrintAsync(parse, Describe(response, size)).ConfigureAwait(false);
             var exitCode = IsTrue(response["applied"]) || IsTrue(response["unchanged"]) ? CommandRoot.Done : CommandRoot.BadArguments;
@@ -160,6 +161,23 @@ internal sealed class DeployCommands
             if (view.AsJson(parse)) await parse.InvocationConfiguration.Output.WriteLineAsync(Json(response)).ConfigureAwait(false);
             return exitCode;
         });
+
+    private async Task<JsonNode?> PostAsync(ParseResult parse, NodeClient node, string route, JsonObject body, CancellationToken cancellation)
+    {
+        JsonNode? response = null;
+        try
+        {
+            return response = await node.PostAsync($"{Root}/{route}", body, cancellation).ConfigureAwait(false);
+        }
+        finally
+        {
+            if (response is null && !node.WasRefused)
+            {
+                await parse.InvocationConfiguration.Error.WriteLineAsync(view.Fit("The version may or may not have been stored. Run: analytics config show"))
+                    .ConfigureAwait(false);
+            }
+        }
+    }
 
     private async Task PrintAsync(ParseResult parse, IEnumerable<string> lines)
     {

@@ -10,7 +10,13 @@ internal sealed class DeploymentWatch(JsonNode applied, JsonNode before, TimePro
 {
     public const string Route = "/api/v1/deployment";
 
+    // Stations that failed with the previous code do not count against the new code.
+    private const double FailedShareTolerance = 0.05;
+
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
+
+    // The first success does not show the other stations. A failed attempt needs its retries before it counts.
+    private static readonly TimeSpan Confirmation = TimeSpan.FromSeconds(1), RetriesConfirmation = TimeSpan.FromSeconds(6);
 
     private readonly long version = (long)Number(applied["version"]);
     private JsonNode? first, state;
@@ -21,30 +27,44 @@ internal sealed class DeploymentWatch(JsonNode applied, JsonNode before, TimePro
 
     private bool IsReplaced => Number(state!["deployed_version"]) != Number(applied["deployed_version"]);
 
-    private IEnumerable<string> Changed => Trials.Concat(RolledBack).Select(module => $"{module["module"]}").Distinct();
+    // The modules whose first success is awaited. After a manual rollback, there are none.
+    private IEnumerable<string> Awaited => Trials.Concat(RolledBack).Select(module => $"{module["module"]}").Distinct();
+
+    private IEnumerable<string> Failing =>
+        Awaited.Union(Items(applied, "changed").Select(module => $"{module}")).Where(module => ErrorOf(module) is not null);
 
     private IEnumerable<JsonNode> Behind => Items(state, "nodes").Where(node => Number(node["version"]) < Number(state!["version"]));
-
-    private bool IsSettled => IsReplaced || (!Behind.Any() && Changed.All(module => HasWorked(module) && ErrorOf(module) is null));
 
     /// <returns>The observations, and whether the deployed code runs on all nodes without a known problem.</returns>
     public async Task<(List<string> Lines, bool IsGood)> RunAsync(NodeClient node, TimeSpan limit, CancellationToken cancellation)
     {
         var begun = time.GetTimestamp();
-        while (true)
+        for (long? settledAt = null; ; await Task.Delay(PollInterval, time, cancellation).ConfigureAwait(false))
         {
             state = await node.GetAsync(Route, cancellation).ConfigureAwait(false);
             if (state is null) return ([$"Version {version} was stored, but this command cannot watch it. Run: analytics config show"], false);
+            if (IsReplaced) return ([$"Another deployment or rollback has replaced version {version}. Run: analytics config show"], false);
             first ??= state;
-            if (IsSettled || time.GetElapsedTime(begun) >= limit) break;
-            await Task.Delay(PollInterval, time, cancellation).ConfigureAwait(false);
+            settledAt = Behind.Any() || Failing.Any() || !Awaited.All(HasWorked) ? null : settledAt ?? time.GetTimestamp();
+            if (time.GetElapsedTime(begun) >= limit || (settledAt is { } since && time.GetElapsedTime(since) >= ConfirmationTime())) break;
         }
 
-        if (IsReplaced) return ([$"Another deployment or rollback has replaced version {version}. Run: analytics config show"], false);
-        List<string> lines = [.. Changed.SelectMany(module => Describe(module, time.GetElapsedTime(begun)))];
+        List<string> lines = [.. Awaited.Union(Failing).SelectMany(module => Describe(module, time.GetElapsedTime(begun)))];
         if (string.Join(", ", Behind.Select(one => one["node"])) is { Length: > 0 } behind)
             lines.Add($"Version {state["version"]} is not yet active on {behind}. Check /health and the log there.");
-        return (lines, !Behind.Any() && !RolledBack.Any() && Changed.All(module => ErrorOf(module) is null && (HasWorked(module) || Failed(module) == 0)));
+        return (lines, !Behind.Any() && !RolledBack.Any() && !Failing.Any() && !Awaited.Any(FailsMoreOften));
+    }
+
+    private TimeSpan ConfirmationTime() => !Trials.Any() ? TimeSpan.Zero
+        : Trials.Any(trial => CountSince(before, $"{trial["module"]}", "repeated_calls") > 0) ? RetriesConfirmation : Confirmation;
+
+    private bool FailsMoreOften(string module)
+    {
+        var (failed, succeeded) = (Failed(module), CountSince(first!, module, "succeeded_calls"));
+        var earlier = Items(before, "nodes").SelectMany(node => LinesOf(node, module)).ToList();
+        var failedEarlier = earlier.Sum(line => Number(line["failed_calls"]));
+        var shareEarlier = failedEarlier / Math.Max(1, failedEarlier + earlier.Sum(line => Number(line["succeeded_calls"])));
+        return failed > 0 && (succeeded == 0 || failed / (failed + succeeded) > shareEarlier + FailedShareTolerance);
     }
 
     private static IEnumerable<JsonNode> Items(JsonNode? parent, string field) => (parent?[field] as JsonArray ?? []).OfType<JsonNode>();
@@ -71,7 +91,9 @@ internal sealed class DeploymentWatch(JsonNode applied, JsonNode before, TimePro
         }
         else if (HasWorked(module))
         {
-            yield return failed == 0 ? $"{module} works." : $"{module} works, but {Calls(failed, "failed")}. Run: analytics cluster status";
+            yield return failed == 0 ? $"{module} works."
+                : $"{module} works, but {Count(failed)} of {Calls(failed + CountSince(first!, module, "succeeded_calls"), "failed")}. It stays deployed. "
+                + "Run: analytics cluster status";
         }
         else
         {

@@ -33,7 +33,7 @@ public sealed class AutomaticRollbackTests : IAsyncLifetime
         run.Code.ShouldBe(1, run.Output + run.Error);
         run.Output.ShouldMatch($@"{Notice}.*\n\d+ calls were repeated, and none was lost.");
         cluster.Node.Host.Context.Modules.All["other"].ShouldBeSameAs(other);
-        foreach (var command in (string[])["config show", "cluster tail --once", "cluster status"])
+        foreach (var command in (string[])["config show", "cluster tail --once", "cluster status", "modules list"])
             (await cluster.RunAsync(command.Split(' '))).Output.ShouldContain(Notice, customMessage: command);
         cluster.Node.Host.Pipeline.Text.ShouldContain("The comment survives.");
         cluster.Node.Host.Context.Observer.Metrics.Text.Render().ShouldContain("""data_analysis_module_rolled_back{module="m"} 1""");
@@ -174,6 +174,31 @@ public sealed class AutomaticRollbackTests : IAsyncLifetime
         await cluster.SendAsync("first");
         (await cluster.RunAsync("config", "show")).Output.ShouldContain("Module m was rolled back to the files in the folders of the nodes");
         (await cluster.RunAsync("modules", "reload", "m")).Code.ShouldBe(0);
+    }
+
+    [Fact, Trait("Tier", "Gate")]
+    public async Task A_bad_fix_for_code_that_hangs_returns_to_the_last_code_that_worked()
+    {
+        await cluster.BeginAsync();
+        await cluster.DeployAsync("hangs", "time.sleep(3600)");
+        await cluster.SendAsync();
+        await cluster.Node.WaitUntilAsync("a call", () => Task.FromResult(cluster.Node.Host.Running!.Calls!.StatusOf("m").WasCalled));
+        await cluster.DeployAsync("bad", Raises);
+        await cluster.RequireUploadsAsync("first");
+        (await cluster.RunAsync("modules", "rollback")).Output.ShouldContain("restores version 2");
+    }
+
+    [Fact, Trait("Tier", "Gate")]
+    public async Task The_command_fails_if_the_code_fails_for_many_stations_without_a_suspension()
+    {
+        await cluster.BeginAsync();
+        cluster.Write("partial", "assert station_id not in ('S1', 'S2')");
+        var deploying = cluster.TryDeployAsync();
+        await cluster.Node.WaitUntilAsync("version 3", async () => await cluster.VersionAsync() == 3);
+        await cluster.SwitchedAsync();
+        await cluster.SendAsync();
+        var run = await deploying;
+        (run.Code, run.Lines[^1]).ShouldBe((1, "m works, but 2 of 8 calls failed. It stays deployed. Run: analytics cluster status"));
     }
 
     private Task WorkedAsync(string module) => cluster.Node.WaitUntilAsync($"the store knows that {module} works", async () =>
