@@ -125,6 +125,8 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
         var waits = new StartupSteps(options, parts, Context.Logger, cancellation);
         var store = await waits.OpenStoreAsync().ConfigureAwait(false);
         if (store.Warning is { } warning) Context.Observer.Warn(warning);
+        // The registration overwrites this row.
+        var predecessor = (await parts.Store.ReadNodesAsync(cancellation).ConfigureAwait(false)).FirstOrDefault(row => row.Entry.Node == options.NodeId);
         var identity = new NodeIdentity(
             options.NodeId, ProductVersion.Text, options.Roles.Names, StartedAt,
             () => NodeRoles.AddressOf(options.Advertise, ListeningAt), SampleAsync);
@@ -134,7 +136,7 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
             dismissed => End(new ShutdownReason(true, dismissed.Result)), CancellationToken.None,
             TaskContinuationOptions.OnlyOnRanToCompletion,
             TaskScheduler.Default);
-        var node = running = await new NodeStartup(Context, connected, waits).RunAsync(StartedAt, cancellation).ConfigureAwait(false);
+        var node = running = await new NodeStartup(Context, connected, waits).RunAsync(StartedAt, predecessor, cancellation).ConfigureAwait(false);
         _ = node.Watchdog.Hung.ContinueWith(
             _ => GiveUpAsync(connected, node), CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Default);
         _ = node.Failure.ContinueWith(

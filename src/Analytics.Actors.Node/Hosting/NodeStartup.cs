@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Core.Fetching;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
@@ -37,7 +38,8 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         context.Options.Limits.MailboxBytes);
 
     /// <summary>Returns the running node. If startup fails or is cancelled, this method releases the components that it has created.</summary>
-    public async Task<RunningNode> RunAsync(DateTimeOffset startedAt, CancellationToken cancellation)
+    /// <param name="predecessor">The row of this node's previous process, if there is one.</param>
+    public async Task<RunningNode> RunAsync(DateTimeOffset startedAt, NodeRow? predecessor, CancellationToken cancellation)
     {
         var (version, pipeline) = await versions.BeginAsync(dependencies.Pipeline, startedAt, context.Logger, cancellation).ConfigureAwait(false);
         context.UsePipeline(pipeline);
@@ -80,7 +82,12 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
             }
 
             var sources = options.Roles.Shard ? CreateSources(settings, found.IsEmbedded ? dependencies.Kafka.WithShortFetchWait() : dependencies.Kafka) : null;
-            return Start(Assemble(settings, outputs, pool, sources));
+            var node = Assemble(settings, outputs, pool, sources);
+            var rollback = new AutomaticRollback(context, pool, node.Admin.Configurations);
+            // No shard may call code that this node has withdrawn.
+            while (await rollback.ReviewCrashAsync(predecessor, settings.Value.ConfigurationVersion, cancellation).ConfigureAwait(false))
+                if (!await node.ConfigurationWatcher.CatchUpAsync().ConfigureAwait(false)) break;
+            return Start(node, rollback);
         }
         catch
         {
@@ -123,12 +130,12 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         };
     }
 
-    private RunningNode Start(RunningNode node)
+    private RunningNode Start(RunningNode node, AutomaticRollback rollback)
     {
         node.Executors.Start();
         node.Watchdog.Start();
         node.Sources?.Opener.Start(node.Sources.Hub);
-        node.ConfigurationWatcher.Start(new AutomaticRollback(context, node.Calls, node.Admin.Configurations).ReviewAsync);
+        node.ConfigurationWatcher.Start(rollback.ReviewAsync);
         if (!dependencies.AlignsShards) connections.Membership.Extend(node.History);
         return node;
     }

@@ -1,4 +1,6 @@
+using System.Diagnostics;
 using System.Text.Json.Nodes;
+using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Integration.Support;
 
 namespace Analytics.Actors.Integration.Kafka;
@@ -98,16 +100,32 @@ public sealed class DeploymentOnKafkaTests(SharedKafka kafka) : IAsyncLifetime
         (await RequireWholeUploadsAsync()).ShouldBe("third");
     }
 
+    [RealKafkaFact]
+    public async Task CSharp_code_that_ends_the_process_is_rolled_back_by_the_restarted_node()
+    {
+        await BeginAsync(nodes: 1);
+        var assembly = typeof(FatalDeployedModule).Assembly;
+        File.Copy(assembly.Location, project.File("modules/Fatal.dll"));
+        foreach (var library in assembly.GetReferencedAssemblies().Select(name => Path.Combine(AppContext.BaseDirectory, $"{name.Name}.dll")).Where(File.Exists))
+            File.Copy(library, project.File($"modules/{Path.GetFileName(library)}"));
+        await File.WriteAllTextAsync(project.File("pipeline.json"), Pipeline.Replace("python:model:f", $"csharp:Fatal.dll#{typeof(FatalDeployedModule).FullName}"));
+        (await DeployAsync("first", 1)).ShouldContain("Version 3 was stored");
+        await cluster.Nodes[0].Process.ExitAsync(Limit);
+        await Start("node-1").Process.ExitAsync(Limit);
+        await Start("node-1").Process.LineAsync(line => line.Contains("rolled back to the code of version 2", StringComparison.Ordinal), Limit);
+        (await RequireWholeUploadsAsync()).ShouldBe("first");
+    }
+
     private Cluster.ClusterNode Start(string name) => cluster.StartNode(name, more: $"code.folders={Directory.CreateDirectory(project.File(name)).FullName}");
 
-    private async Task BeginAsync()
+    private async Task BeginAsync(int nodes = 3)
     {
-        await cluster.SettledAsync(Limit, Start("node-1"), Start("node-2"), Start("node-3"));
+        await cluster.SettledAsync(Limit, [.. Enumerable.Range(1, nodes).Select(number => Start($"node-{number}"))]);
         Write("first");
         using (var first = await StartDeployAsync("--wait", "0")) await first.LineAsync(line => line.StartsWith("Version 2:", StringComparison.Ordinal), Limit);
         await Wait.UntilAsync(
             async () => await cluster.Nodes[0].GetAsync("api/v1/deployment") is { } state
-                && state.GetProperty("nodes").EnumerateArray().Count(node => node.GetProperty("version").GetInt32() == 2) == 3,
+                && state.GetProperty("nodes").EnumerateArray().Count(node => node.GetProperty("version").GetInt32() == 2) == nodes,
             Limit, cluster.State);
         feeding = Task.Run(async () =>
         {
@@ -164,4 +182,17 @@ public sealed class DeploymentOnKafkaTests(SharedKafka kafka) : IAsyncLifetime
         .. cluster.Reader.Records.Where(record => record.Topic == topic).DistinctBy(record => record.Origin)
             .Select(record => JsonNode.Parse(record.Value)!["stations"]!.AsArray()),
     ];
+}
+
+/// <summary>A module whose every call ends the process.</summary>
+public sealed class FatalDeployedModule : SynchronousModule
+{
+    public override string Name => "evaluation_model";
+
+    public override ModuleResult Call(ModuleInput input, CancellationToken cancellation)
+    {
+        Process.GetCurrentProcess().Kill();
+        cancellation.WaitHandle.WaitOne();
+        throw new OperationCanceledException(cancellation);
+    }
 }

@@ -14,7 +14,10 @@ namespace Analytics.Actors.Node.Hosting.Deployments;
 /// </summary>
 internal sealed class AutomaticRollback(NodeContext node, SupervisedPool? pool, ConfigurationService configurations)
 {
-    public const string Author = "automatic rollback";
+    private const string Author = "automatic rollback";
+
+    // A node takes its shards and repeats their calls within this time.
+    private const long CrashLoopMs = 120_000;
 
     // The keys of a module that the code depends on, apart from its batch handler.
     private static readonly string[] CodeKeys = ["code", "python", "settings", "files", "vectorized", "arrays"];
@@ -35,7 +38,8 @@ internal sealed class AutomaticRollback(NodeContext node, SupervisedPool? pool, 
             var statuses = new[] { module, module.Handler }.Where(code => code is not null).Select(code => pool.StatusOf(code!.Name)).ToList();
             if (trial.PreviousVersion > 0 && statuses.Find(status => status.Failure is not null).Failure is { } error)
             {
-                if (await RollBackAsync(trial, module, version, SuspensionLog.Shorten(error), cancellation).ConfigureAwait(false)) return;
+                var cause = $"was suspended: {SuspensionLog.Shorten(error)}";
+                if (await RollBackAsync(trial, module, version, cause, cancellation).ConfigureAwait(false)) return;
                 trials.Remove(trial);
             }
             else if (!trial.HasWorked && statuses.TrueForAll(status => status.HasWorked))
@@ -46,8 +50,33 @@ internal sealed class AutomaticRollback(NodeContext node, SupervisedPool? pool, 
         }
     }
 
+    /// <summary>
+    /// Rolls back C# code that keeps ending the process, because no process lives to suspend it. The evidence is a process that started after the
+    /// deployment and died soon, while the code has never worked. A single kill of a running node is therefore no evidence.
+    /// </summary>
+    /// <param name="predecessor">The row of this node's previous process.</param>
+    /// <returns>True if a newer version exists afterwards.</returns>
+    public async Task<bool> ReviewCrashAsync(NodeRow? predecessor, long version, CancellationToken cancellation)
+    {
+        if (pool is null || predecessor is not { Entry: { State: NodeState.Running or NodeState.Down, StartedMs: var startedMs } }
+            || node.Dependencies.Time.GetUtcNow().ToUnixTimeMilliseconds() - predecessor.AgeMs - startedMs > CrashLoopMs)
+            return false;
+        foreach (var trial in await store.ReadTrialsAsync(cancellation).ConfigureAwait(false))
+        {
+            if (trial is not { HasWorked: false, PreviousVersion: > 0 } || trial.Version > version
+                || node.Pipeline.Modules.GetValueOrDefault(trial.Module) is not { Enabled: true } module
+                || (module.Code?.Language != ModuleLanguage.CSharp && module.Handler?.Code?.Language != ModuleLanguage.CSharp)
+                || (await store.ReadConfigurationAsync(trial.Version, cancellation).ConfigureAwait(false))!.AppliedMs > startedMs)
+                continue;
+            var cause = $"has never worked, and the process of {node.Options.NodeId} has ended abruptly with it";
+            if (await RollBackAsync(trial, module, version, cause, cancellation).ConfigureAwait(false)) return true;
+        }
+
+        return false;
+    }
+
     // Returns true if a newer version exists afterwards.
-    private async Task<bool> RollBackAsync(CodeTrial trial, ModuleConfiguration module, long version, string error, CancellationToken cancellation)
+    private async Task<bool> RollBackAsync(CodeTrial trial, ModuleConfiguration module, long version, string cause, CancellationToken cancellation)
     {
         if (!(await store.ReadTrialsAsync(cancellation).ConfigureAwait(false)).Exists(open => (open.Module, open.Version) == (trial.Module, trial.Version)))
             return false;
@@ -59,7 +88,7 @@ internal sealed class AutomaticRollback(NodeContext node, SupervisedPool? pool, 
         var previous = (await store.ReadConfigurationAsync(trial.PreviousVersion, cancellation).ConfigureAwait(false))!;
         // The folders may no longer have the files that the previous version loaded.
         var target = trial.PreviousArchive is null ? "the files in the folders of the nodes" : $"the code of version {previous.Number}";
-        var notice = $"Module {module.Name} was rolled back to {target}, because the code of version {trial.Version} was suspended: {error}";
+        var notice = $"Module {module.Name} was rolled back to {target}, because the code of version {trial.Version} {cause}";
         var restored = new Dictionary<string, RestoredCode>(pipeline.Deployment.Restored) { [module.Name] = new(trial.PreviousArchive, notice) };
         var code = pipeline.Deployment with { Restored = restored };
         // Otherwise a module that is added later would get the withdrawn archive.
