@@ -11,34 +11,36 @@ internal sealed class CodeVerdict
 
     public bool WasCalled { get; set; }
 
-    public bool HasWorked { get; private set; }
+    /// <summary>The successful calls and probes.</summary>
+    public long Successes { get; private set; }
+
+    /// <summary>The calls that have ended with a failure.</summary>
+    public long Failures { get; set; }
 
     /// <summary>The error for which the code was suspended, or null. A success clears it.</summary>
-    public string? Failure { get; private set; }
+    public string? Error { get; private set; }
 
-    public void Replaced() => (WasCalled, HasWorked, Failure, probesLeft) = (false, false, null, ProbesOfNewCode);
+    public void Replaced() => (WasCalled, Successes, Failures, Error, probesLeft) = (false, 0, 0, null, ProbesOfNewCode);
 
-    public void Succeeded() => (HasWorked, Failure) = (true, null);
+    public void Succeeded() => (Successes, Error) = (Successes + 1, null);
 
     /// <param name="isConfirmed">False if the control call may still show that the stations are at fault.</param>
-    public void Suspended(string error, bool isConfirmed) => (Failure, probesLeft) = (isConfirmed ? error : null, 1);
+    public void Suspended(string error, bool isConfirmed) => (Error, probesLeft) = (isConfirmed ? error : null, 1);
 
     public void ProbeFailed(string error)
     {
-        if (--probesLeft <= 0) Failure = error;
+        if (--probesLeft <= 0) Error = error;
     }
 }
 
 /// <summary>What a node knows about the calls of one module or batch handler.</summary>
-/// <param name="HasWorked">See <see cref="CodeVerdict.HasWorked"/>.</param>
-/// <param name="Failure">See <see cref="CodeVerdict.Failure"/>.</param>
+/// <param name="WasCalled">True if a shard has requested a call of the current code.</param>
+/// <param name="Successes">The successful calls of the current code.</param>
+/// <param name="Failures">The failed calls of the current code.</param>
+/// <param name="Error">See <see cref="CodeVerdict.Error"/>.</param>
 /// <param name="RepeatedCalls">The attempts that have failed or were canceled since the node started, and whose calls stayed pending.</param>
 /// <param name="FailedCalls">The calls that have ended with a failure since the node started.</param>
-internal readonly record struct CodeStatus(bool HasWorked, string? Failure, long RepeatedCalls, long FailedCalls)
+internal readonly record struct CodeStatus(bool WasCalled, long Successes, long Failures, string? Error, long RepeatedCalls, long FailedCalls)
 {
-    /// <summary>True if a shard has requested a call of the current code.</summary>
-    public bool WasCalled { get; init; }
-
-    /// <summary>The calls that have succeeded since the node started.</summary>
-    public long SucceededCalls { get; init; }
+    public bool HasWorked => Successes > 0;
 }

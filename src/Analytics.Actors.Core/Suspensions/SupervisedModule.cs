@@ -29,7 +29,7 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
 
     // The running calls whose failure would be evidence.
     private int witnesses;
-    private long maxPauseMs, lingerUntilMs, repeatedCalls, failedCalls, succeededCalls, lastSuccessStartMs = long.MinValue;
+    private long maxPauseMs, lingerUntilMs, repeatedCalls, failedCalls, lastSuccessStartMs = long.MinValue;
 
     // Set while the evidence is sufficient, but the control call may still refute it.
     private long? checkingSinceMs;
@@ -43,10 +43,7 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
 
     public FailureAccount Account { get; } = new(name, host);
 
-    public CodeStatus Status => new(verdict.HasWorked, verdict.Failure, repeatedCalls, failedCalls)
-    {
-        WasCalled = verdict.WasCalled, SucceededCalls = succeededCalls,
-    };
+    public CodeStatus Status => new(verdict.WasCalled, verdict.Successes, verdict.Failures, verdict.Error, repeatedCalls, failedCalls);
 
     private bool MaySuspend => maxPauseMs > 0 && !isSkipping;
 
@@ -79,7 +76,6 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
         else if (running.Remove(call, out var excuse))
         {
             if (call.HasWorked) witnesses--;
-            if (outcome.IsSuccess) succeededCalls++;
             if (outcome.IsSuccess && excuse == Excuse.None) Succeeded(call, null, startedMs, nowMs);
             if (outcome.IsSuccess || outcome.Kind == CallOutcomeKind.Deferred) host.Post(new CallReturned(call.Id, outcome, true));
             else Failed(new Failure(call, outcome, releases || excuse == Excuse.OldCode, startedMs), excuse, nowMs);
@@ -320,7 +316,7 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
     private void Post(Failure failure, CallOutcome outcome)
     {
         if (outcome.Kind == CallOutcomeKind.Deferred || !IsFinal(failure)) repeatedCalls++;
-        else failedCalls++;
+        else (failedCalls, verdict.Failures) = (failedCalls + 1, verdict.Failures + 1);
         if (!failure.Releases) stuck.Add(failure.Call);
         host.Post(new CallReturned(failure.Call.Id, outcome, failure.Releases));
     }

@@ -135,7 +135,7 @@ internal sealed class SimulatedPool : ISupervisorHost
     {
         var (code, status) = (codes.GetValueOrDefault(module), Supervisor.StatusOf(module));
         var isBlamed = process.Cluster.Bug.BlamesEverySuspension
-            ? Supervisor.Outages(World.NowMs).Any(outage => outage.Module == module && outage.IsSuspended) : status.Failure is not null;
+            ? Supervisor.Outages(World.NowMs).Any(outage => outage.Module == module && outage.IsSuspended) : status.Error is not null;
         if (isBlamed && !code.HasFailed) Checkers.Report(new Finding($"{process.Name} blames code of {module} that has not failed"));
         if (status.HasWorked && !code.HasWorked) Checkers.Report(new Finding($"{process.Name} trusts code of {module} that has not worked"));
     }

@@ -36,7 +36,7 @@ internal sealed class AutomaticRollback(NodeContext node, SupervisedPool? pool, 
         {
             if (node.Pipeline.Modules.GetValueOrDefault(trial.Module) is not { Enabled: true } module) continue;
             var statuses = new[] { module, module.Handler }.Where(code => code is not null).Select(code => pool.StatusOf(code!.Name)).ToList();
-            if (trial.PreviousVersion > 0 && statuses.Find(status => status.Failure is not null).Failure is { } error)
+            if (trial.PreviousVersion > 0 && statuses.Find(status => status.Error is not null).Error is { } error)
             {
                 var cause = $"was suspended: {SuspensionLog.Shorten(error)}";
                 if (await RollBackAsync(trial, module, version, cause, cancellation).ConfigureAwait(false)) return;

@@ -144,9 +144,9 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
             select new JsonObject
             {
                 ["module"] = module.Name,
-                ["has_worked"] = status.HasWorked,
+                ["successes"] = status.Successes,
+                ["failures"] = status.Failures,
                 ["last_error"] = outage is null ? null : SuspensionLog.Shorten(outage.LastError),
-                ["succeeded_calls"] = status.SucceededCalls,
                 ["repeated_calls"] = status.RepeatedCalls,
                 ["failed_calls"] = status.FailedCalls,
             };

@@ -9,16 +9,16 @@ public sealed class CodeVerdictTests
 
     private readonly SupervisorBench bench = new();
 
-    private CodeStatus Status => bench.Supervisor.StatusOf("m") with { WasCalled = false, SucceededCalls = 0 };
+    private CodeStatus Status => bench.Supervisor.StatusOf("m");
 
     [Fact]
     public void A_suspension_blames_the_code_until_a_call_succeeds()
     {
         bench.Fail("A", "B", "C");
-        Status.ShouldBe(new CodeStatus(false, "down", RepeatedCalls: 3, FailedCalls: 0));
+        Status.ShouldBe(new CodeStatus(true, 0, 0, "down", RepeatedCalls: 3, FailedCalls: 0));
         (bench.Offer, bench.ProbeOutcome) = (_ => bench.NewCall("A"), Success);
         bench.Advance(3_000);
-        Status.ShouldBe(new CodeStatus(true, null, 3, 0));
+        Status.ShouldBe(new CodeStatus(true, 1, 0, null, 3, 0));
     }
 
     [Fact]
@@ -29,11 +29,11 @@ public sealed class CodeVerdictTests
         (bench.Offer, bench.ProbeOutcome) = (_ => bench.NewCall("A"), CoreNode.Error("still down"));
         while (bench.Started.Count < 2)
         {
-            Status.Failure.ShouldBeNull();
+            Status.Error.ShouldBeNull();
             bench.Advance(10);
         }
 
-        Status.Failure.ShouldBe("still down");
+        Status.Error.ShouldBe("still down");
     }
 
     [Theory]
@@ -44,9 +44,9 @@ public sealed class CodeVerdictTests
         bench.End(bench.Begin("Good"), Success);
         bench.Fail("A", "B", "C");
         bench.Advance(2_000);
-        (bench.IsSuspended, Status.Failure).ShouldBe((true, null));
+        (bench.IsSuspended, Status.Error).ShouldBe((true, null));
         bench.End(bench.Started[0].Call, succeeds ? Success : CoreNode.Error("down"));
-        (Status.Failure, Status.FailedCalls).ShouldBe((failure, 0));
+        (Status.Error, Status.FailedCalls).ShouldBe((failure, 0));
     }
 
     [Fact]
@@ -54,6 +54,8 @@ public sealed class CodeVerdictTests
     {
         bench.Fail("A");
         bench.End(bench.Begin("B"), Success);
-        Status.ShouldBe(new CodeStatus(true, null, RepeatedCalls: 0, FailedCalls: 1));
+        Status.ShouldBe(new CodeStatus(true, 1, 1, null, RepeatedCalls: 0, FailedCalls: 1));
+        bench.Supervisor.CodeReplaced("m", bench.NowMs);
+        Status.ShouldBe(new CodeStatus(false, 0, 0, null, RepeatedCalls: 0, FailedCalls: 1));
     }
 }

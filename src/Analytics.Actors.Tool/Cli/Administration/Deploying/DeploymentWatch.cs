@@ -19,7 +19,7 @@ internal sealed class DeploymentWatch(JsonNode applied, JsonNode before, TimePro
     private static readonly TimeSpan Confirmation = TimeSpan.FromSeconds(1), RetriesConfirmation = TimeSpan.FromSeconds(6);
 
     private readonly long version = (long)Number(applied["version"]);
-    private JsonNode? first, state;
+    private JsonNode? state;
 
     private IEnumerable<JsonNode> Trials => Items(state, "trials").Where(trial => Number(trial["version"]) == version);
 
@@ -35,6 +35,9 @@ internal sealed class DeploymentWatch(JsonNode applied, JsonNode before, TimePro
 
     private IEnumerable<JsonNode> Behind => Items(state, "nodes").Where(node => Number(node["version"]) < Number(state!["version"]));
 
+    // A node that is behind reports on other code.
+    private IEnumerable<JsonNode> Current => Items(state, "nodes").Except(Behind);
+
     /// <returns>The observations, and whether the deployed code runs on all nodes without a known problem.</returns>
     public async Task<(List<string> Lines, bool IsGood)> RunAsync(NodeClient node, TimeSpan limit, CancellationToken cancellation)
     {
@@ -44,7 +47,6 @@ internal sealed class DeploymentWatch(JsonNode applied, JsonNode before, TimePro
             state = await node.GetAsync(Route, cancellation).ConfigureAwait(false);
             if (state is null) return ([$"Version {version} was stored, but this command cannot watch it. Run: analytics config show"], false);
             if (IsReplaced) return ([$"Another deployment or rollback has replaced version {version}. Run: analytics config show"], false);
-            first ??= state;
             settledAt = Behind.Any() || Failing.Any() || !Awaited.All(HasWorked) ? null : settledAt ?? time.GetTimestamp();
             if (time.GetElapsedTime(begun) >= limit || (settledAt is { } since && time.GetElapsedTime(since) >= ConfirmationTime())) break;
         }
@@ -56,16 +58,16 @@ internal sealed class DeploymentWatch(JsonNode applied, JsonNode before, TimePro
     }
 
     private TimeSpan ConfirmationTime() => !Trials.Any() ? TimeSpan.Zero
-        : Trials.Any(trial => CountSince(before, $"{trial["module"]}", "repeated_calls") > 0) ? RetriesConfirmation : Confirmation;
+        : Trials.Any(trial => CountSinceBefore($"{trial["module"]}", "repeated_calls") > 0) ? RetriesConfirmation : Confirmation;
 
-    private bool FailsMoreOften(string module)
-    {
-        var (failed, succeeded) = (Failed(module), CountSince(first!, module, "succeeded_calls"));
-        var earlier = Items(before, "nodes").SelectMany(node => LinesOf(node, module)).ToList();
-        var failedEarlier = earlier.Sum(line => Number(line["failed_calls"]));
-        var shareEarlier = failedEarlier / Math.Max(1, failedEarlier + earlier.Sum(line => Number(line["succeeded_calls"])));
-        return failed > 0 && (succeeded == 0 || failed / (failed + succeeded) > shareEarlier + FailedShareTolerance);
-    }
+    private bool FailsMoreOften(string module) =>
+        FailedShare(Current, module) > (HasWorked(module) ? FailedShare(Items(before, "nodes"), module) + FailedShareTolerance : 0);
+
+    private static double FailedShare(IEnumerable<JsonNode> nodes, string module) =>
+        Sum(nodes, module, "failures") is > 0 and var failures ? failures / (failures + Sum(nodes, module, "successes")) : 0;
+
+    private static double Sum(IEnumerable<JsonNode> nodes, string module, string field) =>
+        nodes.SelectMany(node => LinesOf(node, module)).Sum(line => Number(line[field]));
 
     private static IEnumerable<JsonNode> Items(JsonNode? parent, string field) => (parent?[field] as JsonArray ?? []).OfType<JsonNode>();
 
@@ -77,10 +79,10 @@ internal sealed class DeploymentWatch(JsonNode applied, JsonNode before, TimePro
 
     private IEnumerable<string> Describe(string module, TimeSpan watched)
     {
-        var failed = Failed(module);
+        var failed = Sum(Current, module, "failures");
         if (RolledBack.FirstOrDefault(notice => $"{notice["module"]}" == module) is { } rollback)
         {
-            var (repeated, lost) = (CountSince(before, module, "repeated_calls"), CountSince(before, module, "failed_calls"));
+            var (repeated, lost) = (CountSinceBefore(module, "repeated_calls"), CountSinceBefore(module, "failed_calls"));
             yield return $"{rollback["text"]}";
             yield return ErrorOf(module) is { } again ? $"{module} has not recovered yet. Last error: {again}"
                 : $"{Calls(repeated, "was repeated")}, and {(lost == 0 ? "none was lost" : Calls(lost, "failed"))}.";
@@ -92,7 +94,7 @@ internal sealed class DeploymentWatch(JsonNode applied, JsonNode before, TimePro
         else if (HasWorked(module))
         {
             yield return failed == 0 ? $"{module} works."
-                : $"{module} works, but {Count(failed)} of {Calls(failed + CountSince(first!, module, "succeeded_calls"), "failed")}. It stays deployed. "
+                : $"{module} works, but {Count(failed)} of {Calls(failed + Sum(Current, module, "successes"), "failed")}. It stays deployed. "
                 + "Run: analytics cluster status";
         }
         else
@@ -105,23 +107,19 @@ internal sealed class DeploymentWatch(JsonNode applied, JsonNode before, TimePro
 
     private bool HasWorked(string module) => Unproven(module) is null;
 
-    // Returns the module or its batch handler if no node has seen it work. A node that is behind reports on other code.
+    // Returns the module or its batch handler if no node has seen it work.
     private string? Unproven(string module)
     {
-        var parts = Items(state, "nodes").Except(Behind).SelectMany(node => LinesOf(node, module)).ToLookup(line => $"{line["module"]}");
-        return parts.Count == 0 ? module : parts.FirstOrDefault(part => !part.Any(line => IsTrue(line["has_worked"])))?.Key;
+        var parts = Current.SelectMany(node => LinesOf(node, module)).ToLookup(line => $"{line["module"]}");
+        return parts.Count == 0 ? module : parts.FirstOrDefault(part => !part.Any(line => Number(line["successes"]) > 0))?.Key;
     }
 
     private string? ErrorOf(string module) =>
         Items(state, "nodes").SelectMany(node => LinesOf(node, module)).Select(line => line["last_error"]?.ToString()).OfType<string>().FirstOrDefault();
 
-    // The previous code may have failed while the nodes were loading the new code.
-    private double Failed(string module) => CountSince(first!, module, "failed_calls");
-
-    private double CountSince(JsonNode start, string module, string field) => Items(state, "nodes").Sum(node =>
+    private double CountSinceBefore(string module, string field) => Items(state, "nodes").Sum(node =>
     {
-        var now = LinesOf(node, module).Sum(line => Number(line[field]));
-        var then = LinesOf(Items(start, "nodes").FirstOrDefault(one => $"{one["node"]}" == $"{node["node"]}"), module).Sum(line => Number(line[field]));
+        var (now, then) = (Sum([node], module, field), Sum(Items(before, "nodes").Where(one => $"{one["node"]}" == $"{node["node"]}"), module, field));
         // A node that has restarted counts from zero.
         return now < then ? now : now - then;
     });

@@ -207,7 +207,7 @@ public sealed class AutomaticRollbackTests : IAsyncLifetime
     private async Task RequireNoRollbackAsync(long version, string tag)
     {
         var host = cluster.Node.Host;
-        await cluster.Node.WaitUntilAsync("the code is blamed", () => Task.FromResult(host.Running!.Calls!.StatusOf("m").Failure is not null));
+        await cluster.Node.WaitUntilAsync("the code is blamed", () => Task.FromResult(host.Running!.Calls!.StatusOf("m").Error is not null));
         // Version checks and reviews alternate, so the node has reviewed the failure once it runs two further versions.
         foreach (var retries in (string[])["8", "9"])
             await cluster.ApplyAsync(host.Pipeline.Text.Replace($"\"retries\": {host.Pipeline.Modules["other"].Retries}", $"\"retries\": {retries}"));
