@@ -88,7 +88,10 @@ internal sealed class DeploymentService(
         var open = await Store.ReadTrialsAsync(cancellation).ConfigureAwait(false);
         var happened = new ClusterEvent(candidate.Restores is null ? "deployed" : "rolledBack", node.Options.NodeId, null, null, by, summary);
         var trials = TrialsOf(candidate, reported, open);
-        var previous = trials.Select(trial => trial.PreviousVersion).Where(version => version > 0).Append(candidate.Current.Number).Min();
+        var current = candidate.Current;
+        // A manual rollback restores the whole pipeline, so it skips bad code only if no other version lies in between.
+        var skipsCurrent = current.Deployment.Origin == current.Number && trials.Exists(trial => trial.PreviousVersion == current.Deployment.Previous);
+        var previous = skipsCurrent ? current.Deployment.Previous : current.Number;
         var change = candidate.Restores is null
             ? new DeploymentChange(candidate.Code with { Previous = previous }, happened) { Trials = trials }
             // The code that an operator has rejected must not return.

@@ -140,7 +140,7 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
         var modules =
             from module in node.Pipeline.Callables
             let status = node.Calls?.StatusOf(module.Name) ?? default
-            let outage = outages.FirstOrDefault(outage => outage.Module == module.Name)
+            let outage = outages.FirstOrDefault(outage => outage.Module == module.Name && (outage.IsSuspended || status.Failures > 0))
             select new JsonObject
             {
                 ["module"] = module.Name,

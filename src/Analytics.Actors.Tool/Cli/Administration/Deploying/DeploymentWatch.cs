@@ -15,8 +15,8 @@ internal sealed class DeploymentWatch(JsonNode applied, JsonNode before, TimePro
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
-    // The first success does not show the other stations. A failed attempt needs its retries before it counts.
-    private static readonly TimeSpan Confirmation = TimeSpan.FromSeconds(1), RetriesConfirmation = TimeSpan.FromSeconds(6);
+    // The first success does not show the other stations. A node withholds a failure for up to 3 s after its last retry.
+    private static readonly TimeSpan Confirmation = TimeSpan.FromSeconds(5);
 
     private readonly long version = (long)Number(applied["version"]);
     private JsonNode? state;
@@ -48,17 +48,18 @@ internal sealed class DeploymentWatch(JsonNode applied, JsonNode before, TimePro
             if (state is null) return ([$"Version {version} was stored, but this command cannot watch it. Run: analytics config show"], false);
             if (IsReplaced) return ([$"Another deployment or rollback has replaced version {version}. Run: analytics config show"], false);
             settledAt = Behind.Any() || Failing.Any() || !Awaited.All(HasWorked) ? null : settledAt ?? time.GetTimestamp();
-            if (time.GetElapsedTime(begun) >= limit || (settledAt is { } since && time.GetElapsedTime(since) >= ConfirmationTime())) break;
+            if (time.GetElapsedTime(begun) >= limit || (settledAt is { } since && (!Trials.Any() || time.GetElapsedTime(since) >= Confirmation))) break;
         }
 
         List<string> lines = [.. Awaited.Union(Failing).SelectMany(module => Describe(module, time.GetElapsedTime(begun)))];
         if (string.Join(", ", Behind.Select(one => one["node"])) is { Length: > 0 } behind)
             lines.Add($"Version {state["version"]} is not yet active on {behind}. Check /health and the log there.");
-        return (lines, !Behind.Any() && !RolledBack.Any() && !Failing.Any() && !Awaited.Any(FailsMoreOften));
+        // The code may have ended these processes.
+        var gone = Awaited.All(HasWorked) ? [] : Items(applied, "loaded").Select(name => $"{name}")
+            .Except(Items(state, "nodes").Select(one => $"{one["node"]}")).ToList();
+        lines.AddRange(gone.Select(name => $"{name} has loaded the code, and no longer responds. Check its log."));
+        return (lines, gone.Count == 0 && !Behind.Any() && !RolledBack.Any() && !Failing.Any() && !Awaited.Any(FailsMoreOften));
     }
-
-    private TimeSpan ConfirmationTime() => !Trials.Any() ? TimeSpan.Zero
-        : Trials.Any(trial => CountSinceBefore($"{trial["module"]}", "repeated_calls") > 0) ? RetriesConfirmation : Confirmation;
 
     private bool FailsMoreOften(string module) =>
         FailedShare(Current, module) > (HasWorked(module) ? FailedShare(Items(before, "nodes"), module) + FailedShareTolerance : 0);

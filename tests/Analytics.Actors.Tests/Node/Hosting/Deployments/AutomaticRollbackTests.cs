@@ -189,10 +189,25 @@ public sealed class AutomaticRollbackTests : IAsyncLifetime
     }
 
     [Fact, Trait("Tier", "Gate")]
+    public async Task A_manual_rollback_skips_no_edit_that_followed_code_that_never_worked()
+    {
+        await cluster.BeginAsync();
+        await cluster.DeployAsync("bad", Raises, DeploymentCluster.Text(""", "maxPause": 0"""));
+        await cluster.SendAsync();
+        await cluster.Node.WaitUntilAsync("the failures", () =>
+            Task.FromResult(cluster.Node.Host.Running!.Calls!.StatusOf("m").Failures == DeploymentCluster.Stations));
+        var edited = DeploymentCluster.Text(""", "maxPause": 0""", otherRetries: "7");
+        await cluster.ApplyAsync(edited);
+        await cluster.DeployAsync("fixed", pipeline: edited);
+        (await cluster.StateAsync())["nodes"]![0]!["modules"]![0]!["last_error"].ShouldBeNull("the error is that of the replaced code");
+        (await cluster.RunAsync("modules", "rollback")).Output.ShouldContain("restores version 4");
+    }
+
+    [Fact, Trait("Tier", "Gate")]
     public async Task The_command_fails_if_the_code_fails_for_many_stations_without_a_suspension()
     {
         await cluster.BeginAsync();
-        cluster.Write("partial", "assert station_id not in ('S1', 'S2')");
+        cluster.Write("partial", "assert station_id not in ('S1', 'S2')", pipeline: DeploymentCluster.Text(""", "retries": 0"""));
         var deploying = cluster.TryDeployAsync();
         await cluster.Node.WaitUntilAsync("version 3", async () => await cluster.VersionAsync() == 3);
         await cluster.SwitchedAsync();
