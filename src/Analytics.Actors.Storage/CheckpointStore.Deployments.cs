@@ -26,6 +26,18 @@ partial class CheckpointStore
     public ValueTask MarkWorkedAsync(CodeTrial trial, CancellationToken cancellation) =>
         ChangeAsync(session => DeploymentQueries.MarkWorked(session, trial), cancellation);
 
+    /// <summary>Records that a node's process has started after a crash. Returns the start time that was recorded before, or 0.</summary>
+    public ValueTask<long> NoteCrashRestartAsync(string node, long startedMs, CancellationToken cancellation) => ChangeAsync(
+        async session =>
+        {
+            var earlier = await session.ReadAsync("SELECT started_ms FROM crash_restart WHERE node = $1", row => row.Integer(0), node).ConfigureAwait(false);
+            session.Add(
+                "INSERT INTO crash_restart (node, started_ms) VALUES ($1, $2) ON CONFLICT (node) DO UPDATE SET started_ms = excluded.started_ms",
+                node, startedMs);
+            return earlier.SingleOrDefault();
+        },
+        cancellation);
+
     public ValueTask<bool> HasArchiveAsync(string hash, CancellationToken cancellation) =>
         QueryAsync(session => ArchiveQueries.IsCompleteAsync(session, hash), cancellation);
 

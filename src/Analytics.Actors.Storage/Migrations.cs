@@ -361,6 +361,12 @@ internal static class Migrations
                     started_ms        Long    NOT NULL
                 ) WITHOUT ROWID;
 
+                -- The latest process of a node that started after a crash during a trial.
+                CREATE TABLE crash_restart (
+                    node        Name PRIMARY KEY,
+                    started_ms  Long NOT NULL
+                ) WITHOUT ROWID;
+
                 CREATE TABLE code_archive (
                     hash           Name    PRIMARY KEY,
                     chunks         Integer NOT NULL,

@@ -84,9 +84,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
             var sources = options.Roles.Shard ? CreateSources(settings, found.IsEmbedded ? dependencies.Kafka.WithShortFetchWait() : dependencies.Kafka) : null;
             var node = Assemble(settings, outputs, pool, sources);
             var rollback = new AutomaticRollback(context, pool, node.Admin.Configurations);
-            // No shard may call code that this node has withdrawn.
-            while (await rollback.ReviewCrashAsync(predecessor, settings.Value.ConfigurationVersion, cancellation).ConfigureAwait(false))
-                if (!await node.ConfigurationWatcher.CatchUpAsync().ConfigureAwait(false)) break;
+            await rollback.ReviewCrashAsync(predecessor, startedAt, node.ConfigurationWatcher.CatchUpAsync, cancellation).ConfigureAwait(false);
             return Start(node, rollback);
         }
         catch

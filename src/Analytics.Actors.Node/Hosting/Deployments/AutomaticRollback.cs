@@ -51,28 +51,27 @@ internal sealed class AutomaticRollback(NodeContext node, SupervisedPool? pool, 
     }
 
     /// <summary>
-    /// Rolls back C# code that keeps ending the process, because no process lives to suspend it. The evidence is a process that started after the
-    /// deployment and died soon, while the code has never worked. A single kill of a running node is therefore no evidence.
+    /// Rolls back C# code that keeps ending the process, because no process lives to suspend it. The evidence is two crashes of this node in quick
+    /// succession while the code has never worked. Call this before the node takes shards.
     /// </summary>
     /// <param name="predecessor">The row of this node's previous process.</param>
-    /// <returns>True if a newer version exists afterwards.</returns>
-    public async Task<bool> ReviewCrashAsync(NodeRow? predecessor, long version, CancellationToken cancellation)
+    /// <param name="activate">Activates the newest version, and returns its number.</param>
+    public async Task ReviewCrashAsync(NodeRow? predecessor, DateTimeOffset startedAt, Func<Task<long>> activate, CancellationToken cancellation)
     {
-        if (pool is null || predecessor is not { Entry: { State: NodeState.Running or NodeState.Down, StartedMs: var startedMs } }
-            || node.Dependencies.Time.GetUtcNow().ToUnixTimeMilliseconds() - predecessor.AgeMs - startedMs > CrashLoopMs)
-            return false;
-        foreach (var trial in await store.ReadTrialsAsync(cancellation).ConfigureAwait(false))
+        if (pool is null || predecessor is not { Entry: { State: NodeState.Running, StartedMs: var earlierMs } }) return;
+        var suspects = (await store.ReadTrialsAsync(cancellation).ConfigureAwait(false)).FindAll(trial => trial is { HasWorked: false, PreviousVersion: > 0 }
+            && node.Pipeline.Callables.Any(code => (code.HandlerOf ?? code.Name) == trial.Module && code.Code?.Language == ModuleLanguage.CSharp));
+        var startedMs = startedAt.ToUnixTimeMilliseconds();
+        if (suspects.Count == 0 || await store.NoteCrashRestartAsync(node.Options.NodeId, startedMs, cancellation).ConfigureAwait(false) != earlierMs
+            || startedMs - predecessor.AgeMs - earlierMs > CrashLoopMs)
+            return;
+        var cause = $"has never worked, and the process of {node.Options.NodeId} has ended twice with it";
+        foreach (var trial in suspects)
         {
-            if (trial is not { HasWorked: false, PreviousVersion: > 0 } || trial.Version > version
-                || node.Pipeline.Modules.GetValueOrDefault(trial.Module) is not { Enabled: true } module
-                || (module.Code?.Language != ModuleLanguage.CSharp && module.Handler?.Code?.Language != ModuleLanguage.CSharp)
-                || (await store.ReadConfigurationAsync(trial.Version, cancellation).ConfigureAwait(false))!.AppliedMs > startedMs)
-                continue;
-            var cause = $"has never worked, and the process of {node.Options.NodeId} has ended abruptly with it";
-            if (await RollBackAsync(trial, module, version, cause, cancellation).ConfigureAwait(false)) return true;
+            // After a conflict with another version, the trial may still be open.
+            while (await activate().ConfigureAwait(false) is var version && node.Pipeline.Modules.TryGetValue(trial.Module, out var module))
+                if (!await RollBackAsync(trial, module, version, cause, cancellation).ConfigureAwait(false)) break;
         }
-
-        return false;
     }
 
     // Returns true if a newer version exists afterwards.

@@ -41,11 +41,12 @@ internal sealed class ConfigurationWatcher(
     /// <param name="review">Runs after each poll with the active version. No other version is activated while it runs.</param>
     public void Start(Func<long, CancellationToken, Task> review) => running = Task.Run(() => RunAsync(review));
 
-    /// <summary>Activates the newest version before <see cref="Start"/>. Returns false if this node cannot run it.</summary>
-    public async Task<bool> CatchUpAsync()
+    /// <summary>Activates the newest version before <see cref="Start"/>, and returns its number.</summary>
+    /// <exception cref="ConfigurationRefusedException">This node cannot run that version.</exception>
+    public async Task<long> CatchUpAsync()
     {
         await PollAsync().ConfigureAwait(false);
-        return problem is null;
+        return problem is null ? current.ConfigurationVersion : throw new ConfigurationRefusedException(problem);
     }
 
     /// <summary>Polls immediately, because a version was applied through this node or a shard is waiting for one.</summary>

@@ -216,6 +216,24 @@ public sealed class AutomaticRollbackTests : IAsyncLifetime
         (run.Code, run.Lines[^1]).ShouldBe((1, "m works, but 2 of 8 calls failed. It stays deployed. Run: analytics cluster status"));
     }
 
+    [Fact, Trait("Tier", "Gate")]
+    public async Task Only_the_second_crash_in_a_row_rolls_back_CSharp_code_that_has_not_worked()
+    {
+        await cluster.BeginAsync();
+        File.Copy(typeof(DeployedCounter).Assembly.Location, cluster.PathOf("modules/Counter.dll"));
+        await cluster.DeployAsync("unused", pipeline: DeploymentCluster.Text(""", "settings": { "tag": "C#" }""")
+            .Replace("python:meter:f", $"csharp:Counter.dll#{typeof(DeployedCounter).FullName}"));
+        foreach (var (isCrash, version) in new[] { (true, 3), (false, 3), (true, 3), (true, 4) })
+        {
+            await cluster.StopAsync(cluster.Node);
+            if (isCrash) cluster.Sql($"UPDATE cluster_node SET state = {(int)Actors.Core.Cluster.NodeState.Running}, seen_ms = seen_ms - 10000");
+            await (await cluster.StartAsync()).WaitReadyAsync();
+            (await cluster.VersionAsync()).ShouldBe(version);
+        }
+
+        await cluster.SendAsync("first");
+    }
+
     private Task WorkedAsync(string module) => cluster.Node.WaitUntilAsync($"the store knows that {module} works", async () =>
         (await cluster.StateAsync())["trials"]!.AsArray().Any(trial => (string?)trial!["module"] == module && (bool)trial["has_worked"]!));
 
