@@ -21,13 +21,7 @@ internal static class Recomputation
         foreach (var enabled in request.Pipeline.Callables)
             await RequireCodeAsync(enabled.Name, modules.ByName.GetValueOrDefault(enabled.Name), code, cancellation).ConfigureAwait(false);
 
-        foreach (var (name, version) in request.DeployedVersions)
-        {
-            if (ModuleVersions.NewestOf(modules.ByName.GetValueOrDefault(name)) is not { } local || local == version) continue;
-            await error.WriteLineAsync($"Warning: The local code of {name} has version {local}, but the cluster runs the deployed version {version}. "
-                + "This command uses the local code.").ConfigureAwait(false);
-        }
-
+        foreach (var name in request.Pipeline.Modules.Keys) WarnOfOtherCode(request, name, modules, error);
         var (stateful, _) = await modules.FindStateUseAsync(cancellation).ConfigureAwait(false);
         RecomputeObserver? run = null;
         await PastCalls.WithStateAsync(stateful, async () =>
@@ -44,6 +38,15 @@ internal static class Recomputation
         }).ConfigureAwait(false);
         foreach (var note in Notes(request, run!, stateful)) await error.WriteLineAsync(note).ConfigureAwait(false);
         return run!;
+    }
+
+    public static void WarnOfOtherCode(RecomputeRequest request, string name, LocalModules modules, TextWriter error)
+    {
+        if (ModuleVersions.NewestOf(modules.ByName.GetValueOrDefault(name)) is { } local && request.DeployedVersions.GetValueOrDefault(name, local) != local)
+        {
+            error.WriteLine($"Warning: The local code of {name} has version {local}, but the cluster runs the deployed version "
+                + $"{request.DeployedVersions[name]}. This command uses the local code.");
+        }
     }
 
     // Without this check, a dependency without code would yield plausible results from incomplete inputs.

@@ -20,14 +20,16 @@ internal sealed class RecomputeHandler(ModuleConfiguration handler, LocalModules
     public int WithoutPayload { get; private set; }
 
     /// <exception cref="Node.Configuration.BadArgumentsException">The handler cannot be loaded.</exception>
-    public static async Task<RecomputeHandler> LoadAsync(KafkaTarget target, string name, TextWriter error, CancellationToken cancellation)
+    public static async Task<RecomputeHandler> LoadAsync(KafkaTarget target, RecomputeRequest request, TextWriter error, CancellationToken cancellation)
     {
+        var name = request.Name;
         var pipeline = target.Pipeline.Modules.Keys.Where(other => other != name).Aggregate(target.Pipeline, OfflineModules.Without);
         var handler = pipeline.Modules[name].Handler!;
         var modules = LocalModules.Load(pipeline, target.Code, error, warn: _ => { });
         try
         {
             await Recomputation.RequireCodeAsync(handler.Name, modules.ByName.GetValueOrDefault(handler.Name), target.Code, cancellation).ConfigureAwait(false);
+            Recomputation.WarnOfOtherCode(request, handler.Name, modules, error);
             return new RecomputeHandler(handler, modules);
         }
         catch

@@ -87,7 +87,7 @@ internal sealed class RecomputeCommand
         if (parse.GetValue(withHandler) && !hasHandler) throw new BadArgumentsException($"--with-handler: Module {request.Name} has no batch handler.");
         if (hasHandler && !parse.GetValue(withHandler)) await ExplainHandlerAsync(request, parse.GetValue(publish), error).ConfigureAwait(false);
         await using var handler = parse.GetValue(withHandler)
-            ? await RecomputeHandler.LoadAsync(target, request.Name, error, cancellation).ConfigureAwait(false) : null;
+            ? await RecomputeHandler.LoadAsync(target, request, error, cancellation).ConfigureAwait(false) : null;
         var publisher = parse.GetValue(publish) ? new RecomputePublisher(target, request, error, handler) : null;
         if (publisher is not null) await publisher.PrepareAsync(cancellation).ConfigureAwait(false);
 
@@ -118,8 +118,9 @@ internal sealed class RecomputeCommand
             || (long?)(await KafkaTargetOptions.AskAsync(node, "deployment", cancellation).ConfigureAwait(false))?["deployed_version"] is not > 0)
             return [];
         var modules = await KafkaTargetOptions.AskAsync(node, "modules", cancellation).ConfigureAwait(false) as JsonArray ?? [];
-        return modules.Where(line => line!["versions"] is JsonObject { Count: > 0 })
-            .ToDictionary(line => $"{line!["module"]}", line => line!["versions"]!.AsObject().First().Key);
+        return modules.SelectMany(line => new[] { (Name: $"{line!["module"]}", Line: line), (Name: $"{line["module"]}.handler", Line: line["handler"]) })
+            .Where(code => code.Line?["versions"] is JsonObject { Count: > 0 })
+            .ToDictionary(code => code.Name, code => code.Line!["versions"]!.AsObject().First().Key);
     }
 
     // A custom payload has no field for the revision, so consumers could not tell a past result from a current one.

@@ -40,8 +40,8 @@ public sealed class AutomaticRollbackTests : IAsyncLifetime
         foreach (var path in (string[])["/api/v1/deployment", "/api/v1/config", "/api/v1/events"])
             new OpenApiValidator().Validate("get", path, 200, await cluster.Node.ReadAsync(path)).ShouldBeEmpty();
         (await cluster.VersionAsync()).ShouldBe(4);
-        (await cluster.RecomputeAsync("m")).Error.ShouldMatch(@"Warning: The local code of m has version \w+, but the cluster runs the deployed version");
-        (await cluster.RecomputeAsync("other")).Error.ShouldNotContain("Warning");
+        (await cluster.RecomputeAsync("m", "--out", "-")).Error.ShouldMatch(@"Warning: The local code of m has version \w+, but the cluster runs the deployed version");
+        (await cluster.RecomputeAsync("other", "--out", "-")).Error.ShouldNotContain("Warning");
 
         await cluster.DeployAsync("fixed");
         await cluster.SendAsync("fixed");
@@ -77,6 +77,9 @@ public sealed class AutomaticRollbackTests : IAsyncLifetime
 
         await cluster.Node.Log.WaitFor("ModuleRolledBack");
         (await cluster.StateAsync())["rolled_back"]!.AsArray().Select(one => (string?)one!["module"]).ShouldBe(["other"]);
+        await cluster.SwitchedAsync();
+        await cluster.Node.Host.Context.Modules.LoadedAsync();
+        (await cluster.RecomputeAsync("other", "--publish", "--with-handler", "--yes")).Error.ShouldContain("Warning: The local code of other.handler");
     }
 
     [Fact, Trait("Tier", "Gate")]

@@ -84,8 +84,8 @@ internal sealed class DeploymentCluster : IAsyncDisposable
 
     public Task<CommandRun> RunAsync(params string[] words) => CommandRun.AtAsync(Node, words);
 
-    public Task<CommandRun> RecomputeAsync(string module) => RunAsync(
-        "recompute", "--module", module, "--since", "1h", "--out", "-", "--config", PathOf("node.json"), "--bootstrap", project.Broker.BootstrapServers);
+    public Task<CommandRun> RecomputeAsync(string module, params string[] options) => RunAsync(
+        ["recompute", "--module", module, "--since", "1h", "--config", PathOf("node.json"), "--bootstrap", project.Broker.BootstrapServers, .. options]);
 
     public Task<CommandRun> TryDeployAsync(params string[] options) => RunAsync(["modules", "deploy", PathOf("pipeline.json"), .. options]);
 
