@@ -65,7 +65,7 @@ internal sealed class AutomaticRollback(NodeContext node, SupervisedPool? pool, 
         if (suspects.Count == 0 || await store.NoteCrashRestartAsync(node.Options.NodeId, startedMs, cancellation).ConfigureAwait(false) != earlierMs
             || startedMs - predecessor.AgeMs - earlierMs > CrashLoopMs)
             return;
-        var cause = $"has never worked, and the process of {node.Options.NodeId} has ended twice with it";
+        var cause = $"has not worked yet, and may be the reason why {node.Options.NodeId} has crashed twice";
         foreach (var trial in suspects)
         {
             // After a conflict with another version, the trial may still be open.

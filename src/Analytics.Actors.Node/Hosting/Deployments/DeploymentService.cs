@@ -96,7 +96,8 @@ internal sealed class DeploymentService(
             ? new DeploymentChange(candidate.Code with { Previous = previous }, happened) { Trials = trials }
             // The code that an operator has rejected must not return.
             : new DeploymentChange(candidate.Code, happened) { EndedTrials = [.. open.Select(trial => trial.Module)] };
-        return (await configurations.ApplyAsync(candidate.Text, candidate.Current.Number, by, comment, cancellation, change).ConfigureAwait(false), modules);
+        var applied = await configurations.ApplyAsync(candidate.Text, current.Number, by, comment, cancellation, change).ConfigureAwait(false);
+        return (applied, candidate.Code.Archive is null ? $"{modules}, with the files in {source}" : modules);
     }
 
     private static List<CodeTrial> TrialsOf(Candidate candidate, IReadOnlyList<VersionChange> reported, List<CodeTrial> open)

@@ -32,11 +32,12 @@ internal sealed class CodePreparation(IClusterAccess node, NodePeers peers, Depl
     private static readonly TimeSpan HeartbeatLimit = TimeSpan.FromMilliseconds(NodeRow.VanishedAfterMs + 2_000);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
-    public async Task<PreparedNodes> RunAsync(Candidate candidate, CancellationToken cancellation)
+    public async Task<PreparedNodes> RunAsync(Candidate candidate, string by, CancellationToken cancellation)
     {
         await node.Cluster!.RefreshAsync(cancellation);
         var others = peers.Rows.Where(row => row.IsExpected && row.Entry.Node != node.Options.NodeId && row.Entry.Roles.Contains("shard")).ToList();
-        var asked = others.Where(row => row is { IsAlive: true, Entry.State: NodeState.Running }).Select(row => AskAsync(row.Entry, candidate, cancellation));
+        var asked = others.Where(row => row is { IsAlive: true, Entry.State: NodeState.Running })
+            .Select(row => AskAsync(row.Entry, candidate, by, cancellation));
         var responses = (await Task.WhenAll(node.Options.Roles.Shard ? [PrepareHereAsync(candidate, cancellation), .. asked] : asked))
             .OfType<NodeResponse>().ToList();
         var reports = responses.FindAll(response => response.Status == StatusCodes.Status200OK);
@@ -73,10 +74,11 @@ internal sealed class CodePreparation(IClusterAccess node, NodePeers peers, Depl
         CodeReports.ToJson(await deployments.PrepareAsync(candidate.Current.Number, candidate.Text, candidate.Code, cancellation)));
 
     // Returns null if the node's process has ended or is frozen.
-    private async Task<NodeResponse?> AskAsync(NodeEntry other, Candidate candidate, CancellationToken cancellation)
+    private async Task<NodeResponse?> AskAsync(NodeEntry other, Candidate candidate, string by, CancellationToken cancellation)
     {
         var body = new JsonObject
         {
+            ["by"] = by,
             ["current"] = candidate.Current.Number,
             ["text"] = candidate.Text,
             ["archive"] = candidate.Code.Archive,

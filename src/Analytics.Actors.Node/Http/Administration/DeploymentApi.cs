@@ -101,7 +101,7 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
         var prepared = new PreparedNodes([], [], [], []);
         if (isCurrent && !planned.IsRefused && !isUnchanged)
         {
-            prepared = await new CodePreparation(node, peers, Admin.Deployments).RunAsync(candidate, cancellation);
+            prepared = await new CodePreparation(node, peers, Admin.Deployments).RunAsync(candidate, author.By, cancellation);
             if (prepared.Refused.Count > 0) applied = applied with { Planned = planned with { Plan = planned.Plan! with { Refused = prepared.Refused } } };
             else (applied, summary) = await Admin.Deployments.CommitAsync(candidate, prepared.Versions, author.By, author.Comment, cancellation);
         }

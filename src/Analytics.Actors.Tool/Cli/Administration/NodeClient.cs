@@ -111,8 +111,11 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
     private string reportedUnreachable = "";
     private bool hasResponded;
 
-    /// <summary>True if the last response had a status from 400 to 499, so the request has changed nothing.</summary>
-    public bool WasRefused { get; private set; }
+    /// <summary>The status of the last request, or null if it had no response.</summary>
+    public HttpStatusCode? Status { get; private set; }
+
+    /// <summary>True if the node has refused the last request, which has therefore changed nothing.</summary>
+    public bool WasRefused => (int?)Status is >= 400 and < 500;
 
     public Task<JsonNode?> GetAsync(string path, CancellationToken cancellation) => SendAsync(() => http.GetAsync(path, cancellation), cancellation);
 
@@ -142,11 +145,11 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
     /// <summary>Returns null if the node rejected the request or did not respond. The reason has then been written to standard error.</summary>
     private async Task<JsonNode?> SendAsync(Func<Task<HttpResponseMessage>> request, CancellationToken cancellation)
     {
-        WasRefused = false;
+        Status = null;
         try
         {
             using var response = await request().ConfigureAwait(false);
-            (hasResponded, WasRefused) = (true, (int)response.StatusCode is >= 400 and < 500);
+            (hasResponded, Status) = (true, response.StatusCode);
             var text = await response.Content.ReadAsStringAsync(cancellation).ConfigureAwait(false);
             var body = JsonNode.Parse(text, documentOptions: Deep);
             // A command may send two requests for one view. The same warning is printed only once, until all nodes respond again.

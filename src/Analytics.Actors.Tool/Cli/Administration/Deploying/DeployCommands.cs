@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Net;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
@@ -98,7 +99,9 @@ internal sealed class DeployCommands
         }
     }
 
-    private static int ExitCodeAfterFailure(NodeClient node) => node.WasRefused ? CommandRoot.BadArguments : CommandRoot.Failed;
+    private static int ExitCodeAfterFailure(NodeClient node) =>
+        node.Status == HttpStatusCode.NotFound ? throw new BadArgumentsException("Deployments need a node with the role \"api\" and release 0.8 or later.")
+        : node.WasRefused ? CommandRoot.BadArguments : CommandRoot.Failed;
 
     private static IEnumerable<string> Describe(JsonNode response, string size)
     {

@@ -45,7 +45,8 @@ internal sealed class DeploymentWatch(JsonNode applied, JsonNode before, TimePro
         for (long? settledAt = null; ; await Task.Delay(PollInterval, time, cancellation).ConfigureAwait(false))
         {
             state = await node.GetAsync(Route, cancellation).ConfigureAwait(false);
-            if (state is null) return ([$"Version {version} was stored, but this command cannot watch it. Run: analytics config show"], false);
+            if (state is null)
+                return ([$"Version {version} was stored, but the node no longer responds. The new code may have crashed it. Check its log."], false);
             if (IsReplaced) return ([$"Another deployment or rollback has replaced version {version}. Run: analytics config show"], false);
             settledAt = Behind.Any() || Failing.Any() || !Awaited.All(HasWorked) ? null : settledAt ?? time.GetTimestamp();
             if (time.GetElapsedTime(begun) >= limit || (settledAt is { } since && (!Trials.Any() || time.GetElapsedTime(since) >= Confirmation))) break;
