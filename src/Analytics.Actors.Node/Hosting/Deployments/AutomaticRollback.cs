@@ -126,7 +126,8 @@ internal sealed class AutomaticRollback(NodeContext node, SupervisedPool? pool, 
             upstream.AddRange(upstream[index].DependsOn.Except(upstream.Select(known => known.Name)).Select(name => pipeline.Modules[name]).ToList());
         return path switch
         {
-            ["modules", var name, ..] => upstream.Exists(one => one.Name == name),
+            // The rollback of an upstream module is no edit.
+            ["modules", var name, ..] => upstream.Exists(one => one.Name == name) && !pipeline.Deployment.Restored.ContainsKey(name),
             ["topics", var topic, ..] => upstream.Exists(one => one.Topics.Contains(topic)),
             ["fleet", ..] => upstream.Exists(one => one.CalculatesUptime),
             _ => true,

@@ -237,6 +237,21 @@ public sealed class AutomaticRollbackTests : IAsyncLifetime
         await cluster.SendAsync("first");
     }
 
+    [Fact, Trait("Tier", "Gate")]
+    public async Task The_rollback_of_a_module_does_not_end_the_trial_of_its_dependent()
+    {
+        await cluster.BeginAsync();
+        await cluster.DeployAsync("first", pipeline: Dependent(""));
+        await cluster.SendAsync("first");
+        await WorkedAsync("other");
+        await File.WriteAllTextAsync(cluster.PathOf("modules/other.py"), $"def f(station_id, module_input): {Raises}");
+        await cluster.DeployAsync("bad", Raises, Dependent(""", "settings": { "suffix": "!" }"""));
+        await cluster.SendAsync("first");
+        await cluster.Node.WaitUntilAsync("both rollbacks", async () => (await cluster.StateAsync())["rolled_back"]!.AsArray().Count == 2);
+
+        static string Dependent(string m) => DeploymentCluster.Text(m, otherRetries: """2, "dependsOn": ["m"]""");
+    }
+
     private Task WorkedAsync(string module) => cluster.Node.WaitUntilAsync($"the store knows that {module} works", async () =>
         (await cluster.StateAsync())["trials"]!.AsArray().Any(trial => (string?)trial!["module"] == module && (bool)trial["has_worked"]!));
 
