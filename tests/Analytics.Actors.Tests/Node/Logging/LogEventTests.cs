@@ -28,7 +28,7 @@ public partial class LogEventTests
         64=RecordsOutOfOrder 65=ResultsNotAwaited 66=InputStalled 67=TableAfterHistory 100=NodeStarted
         101=NodeLeaving 102=NodeStopped 103=NodeWaits 104=NodeWarning 105=LoopHangs 106=StoreUpgraded 107=Reshard 108=TelemetryNotSent
         200=DeadLettersOrdered 201=TopicFound 300=ModuleWithoutCode 301=ModuleReloaded 302=ModuleNotDeclared 303=ModuleSuspended
-        304=ModuleResumed 305=CallsLost 400=EffectiveConfiguration
+        304=ModuleResumed 305=CallsLost 306=ModuleRolledBack 400=EffectiveConfiguration
         401=ConfigurationDiffers 402=SettingsWithoutEffect 403=LargeRecords 404=PipelineReloaded 405=PipelineNotReloaded 500=NodeJoining
         501=JoinWaitsForStore 502=MemberRemoved 503=MembershipFailed 504=NodeWithoutStore 505=NodeDown 506=NodeDismissed 507=NodeVanished
         508=StrangerRefused 509=HeartbeatFailed 510=HeartbeatNotStored 511=LeaveNotStored
