@@ -6,6 +6,7 @@ using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Modules.Archives;
 using Analytics.Actors.Tool.Authoring;
 using Analytics.Actors.Tool.RecordFiles;
+using Analytics.Actors.Tool.Reporting;
 using Analytics.Actors.Tool.Terminal;
 using static Analytics.Actors.Tool.Terminal.Tables;
 
@@ -138,8 +139,7 @@ internal sealed class DeployCommands
         }
 
         var body = new JsonObject { ["text"] = text, ["archive"] = $"{uploaded["archive"]}", ["expected"] = expected };
-        var files = Number(uploaded["files"]);
-        var size = $" ({Count(files)} {(files == 1 ? "file" : "files")}, {ArchiveUpload.Size(Number(uploaded["bytes"]))})";
+        var size = $" ({ReportFormat.Count((long)Number(uploaded["files"]), "file")}, {ArchiveUpload.Size(Number(uploaded["bytes"]))})";
         return await SwitchAsync(parse, "deploy", body, size, cancellation).ConfigureAwait(false);
     }
 

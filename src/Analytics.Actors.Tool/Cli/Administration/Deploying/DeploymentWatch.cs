@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Analytics.Actors.Tool.Reporting;
 using static Analytics.Actors.Tool.Terminal.Tables;
 
 namespace Analytics.Actors.Tool.Cli.Administration.Deploying;
@@ -76,8 +77,7 @@ internal sealed class DeploymentWatch(JsonNode applied, JsonNode before, TimePro
     private static IEnumerable<JsonNode> LinesOf(JsonNode? node, string module) =>
         Items(node, "modules").Where(line => $"{line["module"]}" == module || $"{line["module"]}" == $"{module}.handler");
 
-    private static string Calls(double count, string verb) =>
-        count == 1 ? $"1 call {verb}" : $"{Count(count)} calls {verb.Replace("was", "were", StringComparison.Ordinal)}";
+    private static string Calls(double count) => ReportFormat.Count((long)count, "call");
 
     private IEnumerable<string> Describe(string module, TimeSpan watched)
     {
@@ -87,7 +87,7 @@ internal sealed class DeploymentWatch(JsonNode applied, JsonNode before, TimePro
             var (repeated, lost) = (CountSinceBefore(module, "repeated_calls"), CountSinceBefore(module, "failed_calls"));
             yield return $"{rollback["text"]}";
             yield return ErrorOf(module) is { } again ? $"{module} has not recovered yet. Last error: {again}"
-                : $"{Calls(repeated, "was repeated")}, and {(lost == 0 ? "none was lost" : Calls(lost, "failed"))}.";
+                : $"{Calls(repeated)} {(repeated == 1 ? "was" : "were")} repeated, and {(lost == 0 ? "none was lost" : $"{Calls(lost)} failed")}.";
         }
         else if (ErrorOf(module) is { } error)
         {
@@ -96,14 +96,14 @@ internal sealed class DeploymentWatch(JsonNode applied, JsonNode before, TimePro
         else if (HasWorked(module))
         {
             yield return failed == 0 ? $"{module} works."
-                : $"{module} works, but {Count(failed)} of {Calls(failed + Sum(Current, module, "successes"), "failed")}. It stays deployed. "
+                : $"{module} works, but {Count(failed)} of {Calls(failed + Sum(Current, module, "successes"))} failed. It stays deployed. "
                 + "Run: analytics cluster status";
         }
         else
         {
             var isProtected = Trials.Any(trial => $"{trial["module"]}" == module && IsTrue(trial["has_previous"]));
             yield return $"No call of {Unproven(module) ?? module} has succeeded within {watched.TotalSeconds:0} s"
-                + (failed == 0 ? "." : $", and {Calls(failed, "failed")}.") + (isProtected ? " If it is suspended, the cluster rolls it back." : "");
+                + (failed == 0 ? "." : $", and {Calls(failed)} failed.") + (isProtected ? " If it is suspended, the cluster rolls it back." : "");
         }
     }
 
