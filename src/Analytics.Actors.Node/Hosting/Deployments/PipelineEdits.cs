@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
+using Analytics.Actors.Core.Routing;
 
 namespace Analytics.Actors.Node.Hosting.Deployments;
 
@@ -10,12 +11,12 @@ internal static class PipelineEdits
     private static readonly JsonDocumentOptions Lenient = new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
 
     /// <summary>Returns the paths of the innermost values that differ, or that only one text has. A list counts as one value.</summary>
-    public static List<string[]> Differences(string one, string other) => [.. Differences(Parse(one), Parse(other), [])];
+    public static List<string[]> Differences(string one, string other) => [.. Differences(SectionDiff.Parse(one), SectionDiff.Parse(other), [])];
 
     /// <summary>Gives paths of a text the values that they have in another text. It skips a path whose parent the text lacks.</summary>
     public static string Restore(string text, string earlier, IEnumerable<string[]> paths)
     {
-        var source = Parse(earlier);
+        var source = SectionDiff.Parse(earlier);
         return paths.Aggregate(text, (edited, path) => Set(edited, path, Find(source, path)));
     }
 
@@ -48,8 +49,6 @@ internal static class PipelineEdits
             ? Encoding.UTF8.GetString(utf8[..start]) + json + Encoding.UTF8.GetString(utf8[(start + raw.Length)..])
             : throw new InvalidOperationException("The value is not part of the text.");
     }
-
-    private static JsonElement Parse(string text) => JsonElement.Parse(text.TrimStart('\uFEFF'), Lenient);
 
     private static JsonElement? Find(JsonElement root, string[] path) => path.Aggregate(
         (JsonElement?)root, (parent, key) => parent is { ValueKind: JsonValueKind.Object } fields && fields.TryGetProperty(key, out var value) ? value : null);
