@@ -12,9 +12,8 @@ partial class CheckpointStore
         ChangeAsync(session => DeploymentQueries.ApplyAsync(session, change, deployment), cancellation);
 
     /// <summary>Returns the deployed code of the current configuration version.</summary>
-    public ValueTask<Deployment> ReadDeploymentAsync(CancellationToken cancellation) => QueryAsync(
-        async session => await DeploymentQueries.ReadAsync(session, await ConfigQueries.ReadNumberAsync(session).ConfigureAwait(false)).ConfigureAwait(false),
-        cancellation);
+    public ValueTask<Deployment> ReadDeploymentAsync(CancellationToken cancellation) =>
+        QueryAsync(session => DeploymentQueries.ReadAsync(session, long.MaxValue), cancellation);
 
     /// <summary>Returns the nodes that may be running a release without deployed code.</summary>
     public ValueTask<List<string>> ReadNodesWithoutDeploymentsAsync(CancellationToken cancellation) =>
