@@ -14,6 +14,8 @@ namespace Analytics.Actors.Node.Hosting.Calls;
 /// <param name="From">Null if the node has not loaded the module.</param>
 internal sealed record VersionChange(string Module, string? From, string To)
 {
+    public bool IsChanged => From != To;
+
     /// <summary>True if the node has called the running code, and no call has succeeded.</summary>
     public bool IsDoubtful { get; init; }
 }
@@ -128,8 +130,8 @@ internal sealed class NodeModules(ModuleLoader loader, CodeCache archives, NodeD
     }
 
     private string? RunningVersionOf(string module) => VersionOf(module)
-        ?? (pipeline?.Modules.GetValueOrDefault(module) is { Enabled: true, Code: null, Handler.Code: null } or { Enabled: true, Code: null, Handler: null }
-            && IsInstalled(module) ? "built-in" : null);
+        ?? (pipeline?.Modules.GetValueOrDefault(module) is { Enabled: true, Code: null } declared && declared.Handler?.Code is null && IsInstalled(module)
+            ? "built-in" : null);
 
     // The loader checks the modules that have "code". These are the built-in modules and those that the application has registered.
     private IEnumerable<(string Module, string Problem)> Mismatches(PipelineConfiguration of)

@@ -80,7 +80,7 @@ internal sealed class DeploymentService(
     public async Task<(AppliedConfiguration Applied, string Summary)> CommitAsync(
         Candidate candidate, IReadOnlyList<VersionChange> reported, string by, string comment, CancellationToken cancellation)
     {
-        var changed = reported.Where(version => version.From != version.To).DistinctBy(version => version.Module).ToList();
+        var changed = reported.Where(version => version.IsChanged).DistinctBy(version => version.Module).ToList();
         var modules = changed.Count == 0 ? "no module version changed"
             : string.Join(", ", changed.Select(version => $"{version.Module} {version.From ?? "none"} -> {version.To}"));
         var source = candidate.Code.Archive is { } archive ? $"archive {archive[..ShortHashLength]}" : "the folders of the nodes";
@@ -105,7 +105,7 @@ internal sealed class DeploymentService(
         var before = candidate.Current.Deployment;
         var modules = reported.ToLookup(version => version.Module);
         var edits = PipelineEdits.Differences(candidate.Current.Text, candidate.Text);
-        var changed = modules.Where(module => module.Any(version => version.From != version.To)
+        var changed = modules.Where(module => module.Any(version => version.IsChanged)
             || edits.Exists(path => path is ["modules", var name, "python" or "arrays"] && name == module.Key)).ToList();
         // A version does not cover libraries and undeclared files. If only such files have changed, any module may be affected.
         var affected = changed.Count > 0 ? changed : modules.Where(module =>

@@ -111,7 +111,7 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
         response["unchanged"] = isUnchanged;
         response["summary"] = summary;
         response["deployed_version"] = candidate.Code.Origin;
-        response["changed"] = new JsonArray([.. prepared.Versions.Where(version => version.From != version.To).Select(version => version.Module).Distinct()
+        response["changed"] = new JsonArray([.. prepared.Versions.Where(version => version.IsChanged).Select(version => version.Module).Distinct()
             .Select(name => (JsonNode)name)]);
         response["restores"] = candidate.Restores;
         response["loaded"] = new JsonArray([.. prepared.Loaded.Select(name => (JsonNode)name)]);
