@@ -35,6 +35,9 @@ internal sealed partial record Migration(int Number, string Name, string Sql)
     /// <summary>The tables that the migration creates.</summary>
     public IEnumerable<string> Tables => CreatedTable().Matches(Sql).Select(table => table.Groups[1].Value);
 
+    /// <summary>The tables that the migration alters or drops.</summary>
+    public IEnumerable<string> AlteredTables => AlteredTable().Matches(Sql).Select(table => table.Groups[1].Value);
+
     private string Translate(Func<(string Sqlite, string PostgreSql), string> database, Func<bool, string> tableEnd) =>
         TableEnd().Replace(Word().Replace(Sql, word => database(Translations[word.Value])), end => tableEnd(end.Groups[1].Success));
 
@@ -46,6 +49,9 @@ internal sealed partial record Migration(int Number, string Name, string Sql)
 
     [GeneratedRegex(@"\bCREATE TABLE (\w+)")]
     private static partial Regex CreatedTable();
+
+    [GeneratedRegex(@"\b(?:ALTER|DROP) TABLE (\w+)")]
+    private static partial Regex AlteredTable();
 }
 
 /// <summary>

@@ -36,7 +36,10 @@ internal static class Schema
         var version = await ReadVersionAsync(session).ConfigureAwait(false);
         if (version is >= Migrations.ClusterNodes and < Migrations.LastExclusive)
             StoreChecks.RequireNoEarlierNodes(session.Location, await MembershipQueries.ReadEarlierNodesAsync(session).ConfigureAwait(false));
-        foreach (var migration in Migrations.All.Where(migration => migration.Number > version))
+        List<Migration> missing = [.. Migrations.All.Where(migration => migration.Number > version)];
+        if (version > 0 && missing.Count > 0)
+            await session.LockTablesAsync([.. missing.SelectMany(step => step.Tables.Concat(step.AlteredTables)).Distinct()]).ConfigureAwait(false);
+        foreach (var migration in missing)
         {
             // Restoring a backup from before this migration over a newer database may leave the migration's tables behind.
             if (version > 0) foreach (var table in migration.Tables) session.Add($"DROP TABLE IF EXISTS {table}");

@@ -22,10 +22,15 @@ internal static class StoreChecks
     public static void RequireNoEarlierNodes(string database, IReadOnlyList<string> nodes)
     {
         if (nodes.Count == 0) return;
-        throw new EarlierNodesException(
+        throw new MigrationBlockedException(
             $"Nodes of an earlier release ({string.Join(", ", nodes)}) are using {database} and cannot run together with this release. Stop them. "
                 + "This node starts after they have stopped.");
     }
+
+    /// <param name="blocker">The sessions that use a table of the migration.</param>
+    public static MigrationBlockedException TablesInUse(string database, string blocker) => new(
+        $"Cannot migrate {database} to schema version {Migrations.Latest} yet: {blocker}. Running nodes are not affected. "
+        + "Wait for the transaction to end, or end it.");
 
     public static void RequireSamePins(string database, string pinnedGroup, long pinnedShardCount, string group, int shardCount)
     {

@@ -63,6 +63,10 @@ internal abstract class StoreSession
     /// <param name="mayForce">True if the operator command can be forced, which the message then mentions.</param>
     public abstract ValueTask RequireUnusedAsync(bool mayForce);
 
+    /// <summary>Locks tables exclusively for a migration, without a long wait. Missing tables are skipped.</summary>
+    /// <exception cref="MigrationBlockedException">Another session uses one of the tables.</exception>
+    public virtual ValueTask LockTablesAsync(IReadOnlyList<string> tables) => ValueTask.CompletedTask;
+
     /// <summary>Runs the statements of one migration.</summary>
     public abstract ValueTask ApplyAsync(Migration step);
 

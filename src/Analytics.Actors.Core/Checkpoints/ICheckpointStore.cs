@@ -238,6 +238,9 @@ internal sealed record RecoveredShard
 
     /// <summary>The unacknowledged entries, ordered by destination and sequence number. All of them must be sent again.</summary>
     public required IReadOnlyList<OutboxEntry> Outbox { get; init; }
+
+    /// <summary>A message for the operator if the database has lost commits of this shard, or null.</summary>
+    public string? Loss { get; init; }
 }
 
 /// <summary>
@@ -314,8 +317,8 @@ internal sealed class StoreRefusedException(string message) : Exception(message)
         + $"or stop all nodes and run \"analytics store reshard {given}\".");
 }
 
-/// <summary>Nodes of an incompatible release are using the store. It can be opened after they have stopped.</summary>
-internal sealed class EarlierNodesException(string message) : Exception(message);
+/// <summary>Nodes of an incompatible release or other database sessions block a migration. The store can be opened after they have ended.</summary>
+internal sealed class MigrationBlockedException(string message) : Exception(message);
 
 /// <summary>Helper operations built on the methods of the store interface.</summary>
 internal static class CheckpointStoreExtensions

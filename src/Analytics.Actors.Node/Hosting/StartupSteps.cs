@@ -18,7 +18,7 @@ internal sealed class StartupSteps(NodeOptions options, NodeDependencies depende
 
     private static readonly IReadOnlyDictionary<string, int> NoCounts = new Dictionary<string, int>();
 
-    /// <summary>Opens the store as soon as no node of an earlier release uses it.</summary>
+    /// <summary>Opens the store as soon as nothing blocks its migration.</summary>
     public async Task<StoreIdentity> OpenStoreAsync()
     {
         StoreIdentity? identity = null;
@@ -29,9 +29,9 @@ internal sealed class StartupSteps(NodeOptions options, NodeDependencies depende
                 identity = await dependencies.Store.OpenAsync(options.Group, options.Shards, cancellation).ConfigureAwait(false);
                 return null;
             }
-            catch (EarlierNodesException running)
+            catch (MigrationBlockedException blocked)
             {
-                return running.Message;
+                return blocked.Message;
             }
         }).ConfigureAwait(false);
         return identity!;

@@ -133,6 +133,8 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
         }
     }
 
+    public override ValueTask LockTablesAsync(IReadOnlyList<string> tables) => MigrationLocks.TakeAsync(this, tables);
+
     public override ValueTask ApplyAsync(Migration step) => RunAsync(step.PostgreSql);
 
     /// <summary>Runs a script of several statements, which a batch does not accept as one command.</summary>

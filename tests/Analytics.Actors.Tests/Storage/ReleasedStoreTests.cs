@@ -207,7 +207,7 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
         released.NodesSeen(DateTimeOffset.UtcNow.AddMinutes(10));
         await using (var early = released.Connect())
         {
-            var refusal = await Should.ThrowAsync<EarlierNodesException>(async () => await early.OpenAsync(group, shards, default));
+            var refusal = await Should.ThrowAsync<MigrationBlockedException>(async () => await early.OpenAsync(group, shards, default));
             foreach (var node in released.Rows("SELECT node FROM cluster_node")) refusal.Message.ShouldContain((string)node[0]);
         }
 

@@ -1,6 +1,7 @@
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Storage;
 using Analytics.Actors.Storage.PostgreSql;
+using Npgsql;
 
 namespace Analytics.Actors.Tests.Storage.PostgreSql;
 
@@ -31,5 +32,34 @@ public sealed class PostgreSqlMigrationTests(PostgreSqlServer server) : Migratio
         var refusal = await Should.ThrowAsync<StoreRefusedException>(async () => await store.OpenAsync("analytics", 2, default));
         refusal.Message.ShouldContain("LATIN1");
         refusal.Message.ShouldContain("UTF8");
+    }
+
+    [Fact]
+    public async Task A_migration_names_the_session_that_blocks_it_and_does_not_queue_in_front_of_running_nodes()
+    {
+        await UseAsync(async session =>
+        {
+            await session.ApplyAsync(Migrations.VersionTable);
+            foreach (var migration in Migrations.All.Take(Migrations.ChangeLog))
+            {
+                await session.ApplyAsync(migration);
+                session.Add("INSERT INTO schema_version (version, name, applied_by) VALUES ($1, '', '')", migration.Number);
+            }
+
+            await session.SendAsync();
+            return true;
+        });
+        await using var backup = new NpgsqlConnection($"{schema};Application Name=pg_dump;Pooling=false");
+        await backup.OpenAsync();
+        await using var transaction = await backup.BeginTransactionAsync();
+        await using var dump = new NpgsqlCommand("LOCK TABLE shard IN ACCESS SHARE MODE", backup);
+        await dump.ExecuteNonQueryAsync();
+
+        // The first attempt may wait, because the transaction is young. The session's own lock timeout is two minutes.
+        await Should.ThrowAsync<MigrationBlockedException>(OpenAsync);
+        (await Should.ThrowAsync<MigrationBlockedException>(OpenAsync)).Message
+            .ShouldContain($"session {backup.ProcessID} (user \"postgres\", application \"pg_dump\")");
+        await transaction.CommitAsync();
+        (await OpenAsync()).SchemaVersion.ShouldBe(Migrations.Latest);
     }
 }
