@@ -1,8 +1,10 @@
 using System.Security.Cryptography;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Storage.Failover;
 
 namespace Analytics.Actors.Storage;
 
@@ -49,19 +51,26 @@ internal static class AdminQueries
     public static async ValueTask<StoreRenewal> RenewAsync(StoreSession session, bool force)
     {
         await PrepareAsync(session, force, mayForce: true).ConfigureAwait(false);
-        await ChangeLogRows.LockAndCompactAllAsync(session).ConfigureAwait(false);
+        var warnings = await ChangeLogRows.LockAndCompactAllAsync(session).ConfigureAwait(false);
         var (before, _, shardCount) = await ReadStoreAsync(session).ConfigureAwait(false);
         var after = RandomNumberGenerator.GetHexString(12, lowercase: true);
         var shards = await session.ReadAsync(
             "SELECT shard, epoch, state FROM shard ORDER BY shard",
             row => (Shard: (int)row.Integer(0), Epoch: row.Integer(1), State: row.Blob(2))).ConfigureAwait(false);
+        // Only a database with change logs can have lost a compaction.
+        foreach (var (shard, _, state) in session.HasPatches ? shards : [])
+        {
+            var (counted, stored) = (ShardState.Parser.ParseFrom(state).Stations, await CountStationsAsync(session, shard).ConfigureAwait(false));
+            if (stored < counted) warnings.Add(LostCommits.Stations(new ShardId(shard), counted, stored));
+        }
+
         var insert = session.Each("INSERT INTO earlier_run (store_id, shard, topic, partition, next_sequence) VALUES ($1, $2, $3, $4, $5)");
         foreach (var (run, next) in Renewals.EndsOf(before, shards.Select(shard => (shard.Shard, shard.State))))
             insert.Add(run.Store, run.Shard.Value, run.Topic, run.Partition, next);
         session.Add(
             "UPDATE shard SET epoch = $1, patch_epoch = NULL, call_epoch = NULL", Renewals.EpochAbove(shards.Max(shard => shard.Epoch), DateTimeOffset.UtcNow));
         session.Add("UPDATE store SET store_id = $1", after);
-        return new StoreRenewal(before, after, shardCount);
+        return new StoreRenewal(before, after, shardCount, warnings);
     }
 
     /// <summary>Marks a source record to be skipped. Call this inside a transaction.</summary>
@@ -98,6 +107,13 @@ internal static class AdminQueries
             new EarlierStream(new OriginStream(row.Text(0), row.Shard(1), row.Text(2), (int)row.Integer(3)), row.Integer(4)))
             .ConfigureAwait(false)
             is { Count: > 0 } runs ? new EarlierStores(runs) : EarlierStores.None;
+
+    // A station may have only windows, whose keys begin with its id and U+001F.
+    private static async ValueTask<long> CountStationsAsync(StoreSession session, int shard) => (await session.ReadAsync(
+        """
+        SELECT count(DISTINCT substr(key, 1, position('\x1f'::bytea IN key || '\x1f'::bytea) - 1)) FROM entity WHERE shard = $1 AND kind IN ($2, $3)
+        """,
+        row => row.Integer(0), shard, (int)EntityKind.Station, (int)EntityKind.Window).ConfigureAwait(false)).Single();
 
     private static async ValueTask<(string StoreId, string Group, int Shards)> ReadStoreAsync(StoreSession session) =>
         await session.ReadAsync(

@@ -1,6 +1,7 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Storage.ChangeLog;
+using Analytics.Actors.Storage.Failover;
 
 namespace Analytics.Actors.Storage;
 
@@ -14,10 +15,11 @@ namespace Analytics.Actors.Storage;
 internal static class ChangeLogRows
 {
     /// <summary>
-    /// The assignments that raise a shard's epoch. Constraints require all of them. An earlier release omits some, so it cannot take over a shard
-    /// whose log, patches or call rows it would ignore.
+    /// Returns the assignments that raise a shard's epoch by a SQL expression. Constraints require all of them. An earlier release omits some, so it
+    /// cannot take over a shard whose log, patches or call rows it would ignore.
     /// </summary>
-    public const string RaiseEpoch = "epoch = epoch + 1, log_epoch = log_epoch + 1, patch_epoch = patch_epoch + 1, call_epoch = call_epoch + 1";
+    public static string RaiseEpoch(string step) =>
+        $"epoch = epoch + {step}, log_epoch = log_epoch + {step}, patch_epoch = patch_epoch + {step}, call_epoch = call_epoch + {step}";
 
     /// <summary>
     /// Queues the queries for a shard's log, which need a snapshot or the lock on the shard's row. After they have been sent, the returned function
@@ -49,8 +51,8 @@ internal static class ChangeLogRows
     {
         var changes = log.Changes.ToCheckpoint();
         var found = await session.ReadAsync(
-            "SELECT log_epoch IS NOT NULL FROM shard WHERE shard = $1 AND epoch = $2 AND checkpoint = $3 FOR NO KEY UPDATE",
-            row => row.Boolean(0), log.Shard.Value, log.Epoch.Value, changes.Number).ConfigureAwait(false);
+            "SELECT log_epoch IS NOT NULL FROM shard WHERE shard = $1 AND epoch = $2 AND checkpoint = $3 AND owner = $4 FOR NO KEY UPDATE",
+            row => row.Boolean(0), log.Shard.Value, log.Epoch.Value, changes.Number, log.Owner).ConfigureAwait(false);
         // The log is already gone if an earlier attempt with an unknown outcome has committed.
         if (found is [true]) CompactAlone(session, changes);
         return found.Count > 0;
@@ -70,11 +72,19 @@ internal static class ChangeLogRows
     }
 
     /// <summary>Locks all shards and compacts their logs, so that an operator command can work on the tables alone.</summary>
-    public static async ValueTask LockAndCompactAllAsync(StoreSession session)
+    /// <returns>A warning for each log that had to be repaired.</returns>
+    public static async ValueTask<List<string>> LockAndCompactAllAsync(StoreSession session)
     {
+        List<string> warnings = [];
         session.Lock("SELECT 1 FROM shard ORDER BY shard FOR UPDATE");
         foreach (var shard in await session.ReadAsync("SELECT shard FROM shard WHERE log_epoch IS NOT NULL", row => row.Shard(0)).ConfigureAwait(false))
-            CompactAlone(session, (await ReadAsync(session, shard).ConfigureAwait(false)).ToCheckpoint());
+        {
+            var changes = await ReadAsync(session, shard).ConfigureAwait(false);
+            if (changes.IsRepaired) warnings.Add(LostCommits.RepairedLog(shard));
+            CompactAlone(session, changes.ToCheckpoint());
+        }
+
+        return warnings;
     }
 
     private static void CompactAlone(StoreSession session, ShardCheckpoint changes)

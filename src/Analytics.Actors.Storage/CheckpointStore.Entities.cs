@@ -61,19 +61,19 @@ internal abstract partial class CheckpointStore
         // between.
         async ValueTask<IReadOnlyList<EntityState>?> ReadAsOwnerAsync(StoreSession session, OwnedChangeLog owned)
         {
-            var (logged, number, tableVersion) = owned.Read(kind, keys);
+            var (logged, known, tableVersion) = owned.Read(kind, keys);
             var hasChanges = logged.Count > 0;
             // Without changes, the check shares the round trip of the entities.
             var rows = hasChanges ? null : QueryShard(session);
             var applyPatches = await QueryAsync(session, logged).ConfigureAwait(false);
             rows ??= QueryShard(session);
             await session.SendAsync().ConfigureAwait(false);
-            return owned.IsOnlyWriter(rows[0].Epoch, rows[0].Number, number) && (!hasChanges || owned.AreTablesUnchanged(tableVersion))
-                ? applyPatches() : null;
+            return owned.IsOnlyWriter(rows[0], known) && (!hasChanges || owned.AreTablesUnchanged(tableVersion)) ? applyPatches() : null;
         }
 
-        List<(Epoch Epoch, long Number)> QueryShard(StoreSession session) => session.Query(
-            "SELECT epoch, checkpoint FROM shard WHERE shard = $1", row => (new Epoch(row.Integer(0)), row.Integer(1)), shard.Value);
+        List<FenceRow> QueryShard(StoreSession session) => session.Query(
+            "SELECT epoch, owner, checkpoint, log_epoch IS NOT NULL FROM shard WHERE shard = $1",
+            row => new FenceRow(new Epoch(row.Integer(0)), row.Text(1), row.Integer(2), row.Boolean(3)), shard.Value);
 
         async ValueTask<IReadOnlyList<EntityState>> ReadStoredLogAsync(StoreSession session)
         {

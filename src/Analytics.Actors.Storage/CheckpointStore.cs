@@ -4,6 +4,7 @@ using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Storage.ChangeLog;
+using Analytics.Actors.Storage.Failover;
 using Analytics.Actors.Storage.Patches;
 
 namespace Analytics.Actors.Storage;
@@ -27,6 +28,7 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
     }
 
     private readonly CommitQueue commitQueue;
+    private SeenCommits seen = new();
     private string storeId = "";
     private int shardCount;
 
@@ -47,6 +49,7 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
         ArgumentOutOfRangeException.ThrowIfLessThan(shardCount, 1);
         var identity = await IdempotentAsync(WriteKind.Other, session => Schema.OpenAsync(session, group, shardCount), cancellation)
             .ConfigureAwait(false);
+        seen = new SeenCommits();
         storeId = identity.StoreId;
         this.shardCount = shardCount;
         return identity with { Warning = Warning };
@@ -55,12 +58,16 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
     public async ValueTask<RecoveredShard> TakeOverAsync(ShardId shard, string owner, CancellationToken cancellation)
     {
         RequireShard(shard);
+        var last = seen.Of(shard);
         var (epoch, releasedGracefully) = await IdempotentAsync(
-            WriteKind.Takeover, session => RaiseEpochAsync(session, shard, owner), cancellation).ConfigureAwait(false);
+            WriteKind.Takeover, session => RaiseEpochAsync(session, shard, owner, last.Epoch), cancellation).ConfigureAwait(false);
         CrashPoint.Reached(CrashPoint.TakeoverAfterEpoch);
         // The new epoch is committed, so a previous owner can no longer change the state that is read here.
-        return await ReadAsync(session => RecoverAsync(session, shard, epoch, releasedGracefully), cancellation, isSnapshot: true)
+        var recovered = await ReadAsync(session => RecoverAsync(session, shard, owner, epoch, releasedGracefully), cancellation, isSnapshot: true)
             .ConfigureAwait(false);
+        seen.Add(shard, epoch, recovered.CheckpointNumber);
+        return recovered.CheckpointNumber < last.Number
+            ? recovered with { Loss = LostCommits.Checkpoints(shard, last.Number, recovered.CheckpointNumber) } : recovered;
     }
 
     public async ValueTask<IReadOnlyList<CheckpointOutcome>> CommitAsync(
@@ -72,10 +79,17 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
         return await commitQueue.CommitAsync(checkpoints, cancellation).ConfigureAwait(false);
     }
 
-    public ValueTask<IReadOnlyList<PartitionRow>> UpdateSourcesAsync(IReadOnlyList<PartitionRow> changed, CancellationToken cancellation) =>
-        changed.Count == 0
-            ? QueryAsync(SourceQueries.ReadAsync, cancellation) : ChangeAsync(session => SourceQueries.UpdateAsync(session, changed),
-            cancellation);
+    public async ValueTask<IReadOnlyList<PartitionRow>> UpdateSourcesAsync(IReadOnlyList<PartitionRow> changed, CancellationToken cancellation)
+    {
+        var known = seen.Sources;
+        var rows = await (changed.Count == 0
+            ? QueryAsync(SourceQueries.ReadAsync, cancellation)
+            : ChangeAsync(session => SourceQueries.UpdateAsync(session, changed), cancellation)).ConfigureAwait(false);
+        // The shards keep committing positions in the incarnations that the node has opened, so rows that a database failover has lost are written again.
+        if (SeenCommits.Lost(known, rows) is { Count: > 0 } lost)
+            rows = await ChangeAsync(session => RewriteSourcesAsync(session, lost), cancellation).ConfigureAwait(false);
+        return seen.Sources = rows;
+    }
 
     public ValueTask<IReadOnlyList<ShardPosition>> ReadPositionsAsync(CancellationToken cancellation) =>
         QueryAsync(ShardStateReader.ReadPositionsAsync, cancellation);
@@ -83,11 +97,16 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
     public ValueTask<IReadOnlyList<ChangedRule>> PinRulesAsync(IReadOnlyList<RoutingRule> rules, CancellationToken cancellation) =>
         ChangeAsync(session => SourceQueries.PinRulesAsync(session, rules), cancellation);
 
-    public ValueTask<ConfigurationVersion?> ReadConfigurationAsync(long? number, CancellationToken cancellation) =>
-        QueryAsync(session => ConfigQueries.ReadAsync(session, number), cancellation);
+    public async ValueTask<ConfigurationVersion?> ReadConfigurationAsync(long? number, CancellationToken cancellation)
+    {
+        var version = await QueryAsync(session => ConfigQueries.ReadAsync(session, number), cancellation).ConfigureAwait(false);
+        seen.AddConfiguration(version?.Number ?? 0);
+        return version;
+    }
 
     /// <summary>Returns the number of the current configuration version, or 0 if there is none.</summary>
-    public ValueTask<long> ReadConfigurationNumberAsync(CancellationToken cancellation) => QueryAsync(ConfigQueries.ReadNumberAsync, cancellation);
+    /// <exception cref="StoreRefusedException">The store has lost a version that this process has read.</exception>
+    public ValueTask<long> ReadConfigurationNumberAsync(CancellationToken cancellation) => QueryAsync(CheckConfigurationAsync, cancellation);
 
     public ValueTask<IReadOnlyList<ConfigurationVersion>> ListConfigurationsAsync(CancellationToken cancellation) =>
         QueryAsync(ConfigQueries.ListAsync, cancellation);
@@ -160,10 +179,12 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
         }
 
         ChangeLogs?.Finish(writes, outcomes);
+        foreach (var (checkpoint, outcome) in checkpoints.Zip(outcomes))
+            if (outcome == CheckpointOutcome.Committed) seen.Add(checkpoint.Shard, checkpoint.Epoch, checkpoint.Number);
         return outcomes;
     }
 
-    private async ValueTask<RecoveredShard> RecoverAsync(StoreSession session, ShardId shard, Epoch epoch, bool releasedGracefully)
+    private async ValueTask<RecoveredShard> RecoverAsync(StoreSession session, ShardId shard, string owner, Epoch epoch, bool releasedGracefully)
     {
         var patches = new PatchReader(shard);
         if (ChangeLogs is null) return await ShardStateReader.ReadAsync(session, patches, shard, epoch, releasedGracefully).ConfigureAwait(false);
@@ -173,20 +194,43 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
         var changes = decode();
         var recovered = changes.ApplyTo(stored);
         ChangeLogs.HasEarlierNodes = earlierNodes.Count > 0;
-        ChangeLogs.TakenOver(recovered, changes);
-        return recovered with { Entities = patches.ApplyTo(recovered.Entities, changes.Entities(EntityKind.Global, null)) };
+        ChangeLogs.TakenOver(recovered, owner, changes);
+        return recovered with
+        {
+            Entities = patches.ApplyTo(recovered.Entities, changes.Entities(EntityKind.Global, null)),
+            Loss = changes.IsRepaired ? LostCommits.RepairedLog(shard) : null,
+        };
     }
 
-    private async ValueTask<(Epoch Epoch, bool ReleasedGracefully)> RaiseEpochAsync(StoreSession session, ShardId shard, string owner)
+    // A restored store lacks rows on purpose, and has another id.
+    private async ValueTask<IReadOnlyList<PartitionRow>> RewriteSourcesAsync(StoreSession session, IReadOnlyList<PartitionRow> lost)
+    {
+        var ids = await session.ReadAsync("SELECT store_id FROM store", row => row.Text(0)).ConfigureAwait(false);
+        return await SourceQueries.UpdateAsync(session, ids.Contains(storeId) ? lost : []).ConfigureAwait(false);
+    }
+
+    private async ValueTask<long> CheckConfigurationAsync(StoreSession session)
+    {
+        var known = seen.Configuration;
+        var stored = await ConfigQueries.ReadNumberAsync(session).ConfigureAwait(false);
+        seen.RequireConfiguration(session.Location, known, stored);
+        return stored;
+    }
+
+    /// <param name="above">The last epoch of this process. The store may have lost it, but a commit or a message of that epoch may still be in flight.</param>
+    private async ValueTask<(Epoch Epoch, bool ReleasedGracefully)> RaiseEpochAsync(StoreSession session, ShardId shard, string owner, Epoch above)
     {
         session.Lock("SELECT 1 FROM shard WHERE shard = $1 FOR NO KEY UPDATE", shard.Value);
         var released = session.Query("SELECT released FROM shard WHERE shard = $1", row => row.Boolean(0), shard.Value);
         var epoch = session.Query(
-            $"UPDATE shard SET {ChangeLogRows.RaiseEpoch}, owner = $2, released = false WHERE shard = $1 RETURNING epoch",
-            row => new Epoch(row.Integer(0)), shard.Value, owner);
+            $"""
+            UPDATE shard SET {ChangeLogRows.RaiseEpoch("1 + CASE WHEN epoch < $3 THEN $3 - epoch ELSE 0 END")}, owner = $2, released = false
+            WHERE shard = $1 RETURNING epoch
+            """,
+            row => new Epoch(row.Integer(0)), shard.Value, owner, above.Value);
         // Read last, under the lock on the shard's row, because a store renewal changes every shard row.
         var store = session.Query("SELECT store_id, shard_count FROM store", row => (row.Text(0), (int)row.Integer(1)));
-        await session.SendAsync().ConfigureAwait(false);
+        await CheckConfigurationAsync(session).ConfigureAwait(false);
         StoreChecks.RequireSameStore(session.Location, (storeId, shardCount), store.Single());
         return (epoch.Single(), released.Single());
     }

@@ -10,9 +10,15 @@ namespace Analytics.Actors.Storage;
 /// checkpoint number match, and nothing else is written for a shard that fails this check. It then writes the rows of the remaining shards, table by
 /// table.
 /// </summary>
+/// <remarks>A database failover can lose a takeover, whose epoch another node then gets again, or a compaction, which changes no number. If this
+/// process has a copy of the shard's log, the fence therefore also compares the owner and the presence of a log.</remarks>
 internal static class CheckpointWriter
 {
     private const string DeleteEntity = "DELETE FROM entity WHERE shard = $1 AND kind = $2 AND key = $3";
+
+    // The row is as the writer knows it. The parameters are the shard, its epoch, the new checkpoint's number, its owner, and whether it has a log.
+    private const string IsOwner =
+        "shard = $1 AND epoch = $2 AND checkpoint = $3 - 1 AND ($4 = '' OR (owner = $4 AND (log_epoch IS NOT NULL) = $5))";
 
     /// <param name="writes">On return, it holds the checkpoints as they were written, with patches in place of windows.</param>
     /// <param name="logs">Null if the store uses no change logs.</param>
@@ -103,36 +109,36 @@ internal static class CheckpointWriter
 
     private static async ValueTask<CheckpointOutcome[]> PassFencesAsync(StoreSession session, PlannedWrite[] writes)
     {
-        var checkpoints = Array.ConvertAll(writes, write => write.Checkpoint);
         List<ShardId> passed = [];
         var fence = session.QueryEach(
-            """
-            UPDATE shard SET checkpoint = $3, state = coalesce($4, state), log_epoch = CASE WHEN $4 IS NULL THEN epoch END, released = $5,
-                call_epoch = CASE WHEN $7 THEN epoch ELSE call_epoch END
-            WHERE shard = $1 AND epoch = $2 AND checkpoint = $3 - 1 AND rules <= $6 RETURNING shard
+            $"""
+            UPDATE shard SET checkpoint = $3, state = coalesce($6, state), log_epoch = CASE WHEN $6 IS NULL THEN epoch END, released = $7,
+                call_epoch = CASE WHEN $9 THEN epoch ELSE call_epoch END
+            WHERE {IsOwner} AND rules <= $8 RETURNING shard
             """,
             row => row.Shard(0), passed);
-        foreach (var (checkpoint, _, isAppended) in writes)
+        foreach (var (checkpoint, log, isAppended) in writes)
         {
             fence.Add(
-                checkpoint.Shard.Value, checkpoint.Epoch.Value, checkpoint.Number, isAppended ? null : checkpoint.ShardState, checkpoint.Release,
-                checkpoint.Version, checkpoint.UsesSchema15);
+                checkpoint.Shard.Value, checkpoint.Epoch.Value, checkpoint.Number, log?.Owner ?? "", log?.Changes.Count > 0,
+                isAppended ? null : checkpoint.ShardState, checkpoint.Release, checkpoint.Version, checkpoint.UsesSchema15);
         }
 
         await session.SendAsync().ConfigureAwait(false);
         List<ShardId> owned = [];
-        if (passed.Count < checkpoints.Length)
+        if (passed.Count < writes.Length)
         {
             // Distinguishes an owner whose configuration version is too old from one that has lost the shard.
-            var ownerQuery = session.QueryEach("SELECT shard FROM shard WHERE shard = $1 AND epoch = $2 AND checkpoint = $3 - 1", row => row.Shard(0), owned);
-            foreach (var checkpoint in checkpoints) ownerQuery.Add(checkpoint.Shard.Value, checkpoint.Epoch.Value, checkpoint.Number);
+            var ownerQuery = session.QueryEach($"SELECT shard FROM shard WHERE {IsOwner}", row => row.Shard(0), owned);
+            foreach (var (checkpoint, log, _) in writes)
+                ownerQuery.Add(checkpoint.Shard.Value, checkpoint.Epoch.Value, checkpoint.Number, log?.Owner ?? "", log?.Changes.Count > 0);
             await session.SendAsync().ConfigureAwait(false);
         }
 
-        return [.. checkpoints.Select(checkpoint =>
-            passed.Contains(checkpoint.Shard) ? CheckpointOutcome.Committed
-            : owned.Contains(checkpoint.Shard) ? CheckpointOutcome.Outdated
-            : CheckpointOutcome.Fenced)];
+        return Array.ConvertAll(writes, write =>
+            passed.Contains(write.Checkpoint.Shard) ? CheckpointOutcome.Committed
+            : owned.Contains(write.Checkpoint.Shard) ? CheckpointOutcome.Outdated
+            : CheckpointOutcome.Fenced);
     }
 
     // Other statements query these tables, so their rows never go to a change log.

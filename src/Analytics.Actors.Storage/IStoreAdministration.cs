@@ -49,8 +49,8 @@ internal sealed record StoreDescription(string Kind, string Place, string StoreI
 /// </summary>
 internal sealed record ShardDescription(ShardId Shard, Epoch Epoch, long CheckpointNumber, string Owner, bool ReleasedGracefully);
 
-/// <summary>The result of a store renewal: the old store id, the new store id and the shard count.</summary>
-internal sealed record StoreRenewal(string Before, string After, int Shards);
+/// <summary>The result of a store renewal: the old store id, the new store id, the shard count, and the damage that was found.</summary>
+internal sealed record StoreRenewal(string Before, string After, int Shards, IReadOnlyList<string> Warnings);
 
 /// <summary>The database-independent calculations of a store renewal.</summary>
 internal static class Renewals

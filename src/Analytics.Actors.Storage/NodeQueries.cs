@@ -60,7 +60,8 @@ internal static class NodeQueries
         session.Lock("SELECT 1 FROM shard WHERE owner = $1 ORDER BY shard FOR NO KEY UPDATE", node);
         // The released flag stays unchanged, because the calls of a shard that was not released gracefully may still have to be counted.
         var fenced = await session.ReadAsync(
-            $"UPDATE shard SET {ChangeLogRows.RaiseEpoch}, owner = '' WHERE owner = $1 RETURNING shard", row => row.Shard(0), node).ConfigureAwait(false);
+            $"UPDATE shard SET {ChangeLogRows.RaiseEpoch("1")}, owner = '' WHERE owner = $1 RETURNING shard", row => row.Shard(0), node)
+            .ConfigureAwait(false);
         fenced.Sort();
         session.Add($"UPDATE cluster_node SET state = {(int)NodeState.Down} WHERE node = $1 AND state <> {(int)NodeState.Left}", node);
         Append(session, [ClusterEvent.Down(node, by, fenced)]);

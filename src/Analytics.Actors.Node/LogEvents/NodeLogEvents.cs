@@ -64,4 +64,7 @@ internal static partial class NodeLogEvents
         "TelemetryNotSent: Cannot export to {Endpoint} (telemetry.endpoint). Traces, metrics and logs are dropped until it accepts them. Cause: {Reason}",
         EventName = "TelemetryNotSent")]
     public static partial void TelemetryNotSent(this ILogger logger, string endpoint, string reason);
+
+    [LoggerMessage(109, LogLevel.Error, "CommitsLost: {Loss}", EventName = "CommitsLost")]
+    public static partial void CommitsLost(this ILogger logger, string loss);
 }

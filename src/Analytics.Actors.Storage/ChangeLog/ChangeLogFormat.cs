@@ -65,18 +65,14 @@ internal static class ChangeLogFormat
         var changes = new ShardChanges();
         if (rows.Count == 0) return changes;
         if (rows[^1].Number - rows[0].Number != rows.Count - 1) throw Damaged(shard, rows, "a checkpoint is missing", null);
-        using var compressed = new MemoryStream(rows.Sum(row => row.Bytes.Length) + 1);
-        foreach (var row in rows) compressed.Write(row.Bytes);
-        compressed.WriteByte(EndOfStream);
-        compressed.Position = 0;
-        using var brotli = new BrotliStream(compressed, CompressionMode.Decompress);
-        using var entries = new MemoryStream();
-        using var reader = new BinaryReader(entries, Utf8);
         try
         {
-            brotli.CopyTo(entries);
-            entries.Position = 0;
-            foreach (var row in rows) changes.Add(ReadEntry(reader, shard, row.Number));
+            for (int first = 0, end = 1; first < rows.Count; first = end++)
+            {
+                while (end < rows.Count && !StartsStream(rows[end])) end++;
+                changes.AddLog(ReadStream(shard, [.. rows.Take(first..end)]));
+            }
+
             return changes;
         }
         catch (Exception failure) when (failure is InvalidOperationException or InvalidDataException or IOException or FormatException or ArgumentException)
@@ -96,6 +92,24 @@ internal static class ChangeLogFormat
 
         if (rows.Count > 0 && !hasLog) throw Damaged(shard, rows, "the shard has no log", null);
         if (rows.Count > 0 && rows[^1].Number != lastNumber) throw Damaged(shard, rows, $"the shard's last checkpoint is {lastNumber}", null);
+    }
+
+    // Releases up to 0.7 appended a second stream if a database failover had lost a compaction. The lowest bit of a stream's first row is set by the
+    // window size. In any other row, that bit is ISLAST, which is never set (RFC 7932, sections 9.1 and 9.2).
+    private static bool StartsStream(ChangeLogRow row) => row.Bytes is [var first, ..] && (first & 1) == 1;
+
+    private static IEnumerable<ShardCheckpoint> ReadStream(ShardId shard, List<ChangeLogRow> rows)
+    {
+        using var compressed = new MemoryStream(rows.Sum(row => row.Bytes.Length) + 1);
+        foreach (var row in rows) compressed.Write(row.Bytes);
+        compressed.WriteByte(EndOfStream);
+        compressed.Position = 0;
+        using var brotli = new BrotliStream(compressed, CompressionMode.Decompress);
+        using var entries = new MemoryStream();
+        using var reader = new BinaryReader(entries, Utf8);
+        brotli.CopyTo(entries);
+        entries.Position = 0;
+        foreach (var row in rows) yield return ReadEntry(reader, shard, row.Number);
     }
 
     private static InvalidDataException Damaged(ShardId shard, IReadOnlyList<ChangeLogRow> rows, string reason, Exception? cause) => new(

@@ -27,8 +27,9 @@ internal sealed class OwnedChangeLog : IDisposable
 
     /// <param name="recovered">The shard's state, including <paramref name="stored"/>.</param>
     /// <param name="stored">The log that the previous owner left.</param>
-    public OwnedChangeLog(RecoveredShard recovered, ShardChanges stored)
+    public OwnedChangeLog(RecoveredShard recovered, string owner, ShardChanges stored)
     {
+        Owner = owner;
         Shard = recovered.Shard;
         Epoch = recovered.Epoch;
         number = recovered.CheckpointNumber;
@@ -39,6 +40,8 @@ internal sealed class OwnedChangeLog : IDisposable
     public ShardId Shard { get; }
 
     public Epoch Epoch { get; }
+
+    public string Owner { get; }
 
     /// <summary>Completes when the compaction in progress has ended, with any outcome. Null if there is none.</summary>
     public Task? Compaction => compaction?.Task;
@@ -155,10 +158,10 @@ internal sealed class OwnedChangeLog : IDisposable
         lock (gate) EndClaim(keepsEncoder: false);
     }
 
-    /// <summary>Returns the changed entities as of the last commit, the number of that commit, and the version of the tables.</summary>
-    public (List<EntityState> Entities, long Number, long TableVersion) Read(EntityKind kind, IReadOnlyList<string>? keys)
+    /// <summary>Returns the changed entities and the shard's row as of the last commit, and the version of the tables.</summary>
+    public (List<EntityState> Entities, FenceRow Row, long TableVersion) Read(EntityKind kind, IReadOnlyList<string>? keys)
     {
-        lock (gate) return (changes.Entities(kind, keys), number, tableVersion);
+        lock (gate) return (changes.Entities(kind, keys), new FenceRow(Epoch, Owner, number, changes.Count > 0), tableVersion);
     }
 
     /// <summary>
@@ -170,12 +173,14 @@ internal sealed class OwnedChangeLog : IDisposable
     }
 
     /// <summary>
-    /// Returns true if a shard row with these values shows that nobody else has written the shard since checkpoint
-    /// <paramref name="since"/>.
+    /// Returns true if the stored row shows that nobody else has written the shard since the <see cref="Read"/> that returned
+    /// <paramref name="read"/>, and that the database has lost neither a checkpoint nor a compaction.
     /// </summary>
-    public bool IsOnlyWriter(Epoch epoch, long stored, long since)
+    public bool IsOnlyWriter(FenceRow stored, FenceRow read)
     {
-        lock (gate) return epoch == Epoch && stored >= since && stored <= (isClaimed ? number + 1 : number);
+        if (stored.Epoch != Epoch || stored.Owner != Owner) return false;
+        if (stored.Number <= read.Number) return stored.Number == read.Number && (read.HasLog || !stored.HasLog);
+        lock (gate) return stored.Number <= (isClaimed ? number + 1 : number);
     }
 
     /// <summary>Frees the encoder, at the latest when the commit in progress ends.</summary>
@@ -214,3 +219,6 @@ internal sealed class OwnedChangeLog : IDisposable
         return isAscending;
     }
 }
+
+/// <summary>The columns of a shard's row that its fence compares.</summary>
+internal readonly record struct FenceRow(Epoch Epoch, string Owner, long Number, bool HasLog);

@@ -23,13 +23,13 @@ internal sealed class OwnedChangeLogs(ChangeLogLimits limits) : IDisposable
     public OwnedChangeLog? Find(ShardId shard) => logs.GetValueOrDefault(shard);
 
     /// <summary>Registers a shard after its takeover, unless a later takeover has finished first.</summary>
-    public void TakenOver(RecoveredShard recovered, ShardChanges stored)
+    public void TakenOver(RecoveredShard recovered, string owner, ShardChanges stored)
     {
         lock (gate)
         {
             var previous = Find(recovered.Shard);
             if (previous?.Epoch.Value > recovered.Epoch.Value) return;
-            logs[recovered.Shard] = new OwnedChangeLog(recovered, stored);
+            logs[recovered.Shard] = new OwnedChangeLog(recovered, owner, stored);
             previous?.Dispose();
         }
     }

@@ -29,6 +29,9 @@ internal sealed class ShardChanges
     /// <summary>The approximate size of the largest checkpoint that was added.</summary>
     public long LargestBytes { get; private set; }
 
+    /// <summary>True if the changes come from several logs. See <see cref="AddLog"/>.</summary>
+    public bool IsRepaired { get; private set; }
+
     /// <summary>Returns the approximate size of a checkpoint's entities and outputs.</summary>
     public static long BytesOf(ShardCheckpoint checkpoint)
     {
@@ -74,6 +77,26 @@ internal sealed class ShardChanges
         {
             (CollectionsMarshal.GetValueRefOrAddDefault(outbox, entry.Destination, out _) ??= []).Enqueue(entry);
             Bytes += BytesOf(entry);
+        }
+    }
+
+    /// <summary>
+    /// Adds the checkpoints of one log. If changes precede them, the writer did not know those changes, so a patch without a base in its own log
+    /// belongs to the row in the table.
+    /// </summary>
+    public void AddLog(IEnumerable<ShardCheckpoint> checkpoints)
+    {
+        IsRepaired = Count > 0;
+        HashSet<(EntityKind Kind, string Key)> unknown = [.. entities.Keys];
+        foreach (var checkpoint in checkpoints)
+        {
+            foreach (var entity in IsRepaired ? checkpoint.Entities : [])
+            {
+                var key = (PatchRows.IsPatch(entity.Kind) ? entity.Kind - PatchRows.KindOffset : entity.Kind, entity.Key);
+                if (unknown.Remove(key) && entities.Remove(key, out var earlier)) Bytes -= BytesOf(earlier);
+            }
+
+            Add(checkpoint);
         }
     }
 

@@ -30,13 +30,14 @@ public sealed class PostgreSqlServer : IDisposable
     {
     }
 
-    private PostgreSqlServer(string host, string? networkNamespace)
+    private PostgreSqlServer(string host, string? networkNamespace, Action<PostgreSqlServer>? create = null)
     {
         (this.host, this.networkNamespace) = (host, networkNamespace);
         log = new TestLog("postgresql").PreparePath() ?? Path.Combine(folder.FullName, "log");
         AppDomain.CurrentDomain.ProcessExit += (_, _) => Dispose();
         if (Environment.UserName == "root") Run("chown", User, folder.FullName);
-        RunServerTool("initdb", "-D", Data, "-U", User, "--auth=trust", "--encoding=UTF8", "--locale=C", "--no-sync");
+        if (create is not null) create(this);
+        else RunServerTool("initdb", "-D", Data, "-U", User, "--auth=trust", "--encoding=UTF8", "--locale=C", "--no-sync");
         if (networkNamespace is not null) File.AppendAllText(Path.Combine(Data, "pg_hba.conf"), "host all all 198.18.0.0/15 trust\n");
         Start();
     }
@@ -101,6 +102,28 @@ public sealed class PostgreSqlServer : IDisposable
         File.WriteAllText(Path.Combine(Data, "standby.signal"), "");
         Stop("fast");
         Start();
+    }
+
+    /// <summary>Starts a standby that receives this server's WAL, but replays none of it before <see cref="PromoteAt"/>.</summary>
+    public PostgreSqlServer StartStandby() => new(host, null, standby =>
+    {
+        standby.RunServerTool("pg_basebackup", "-h", host, "-p", $"{Port}", "-U", User, "-D", standby.Data, "-R", "-c", "fast", "--no-sync");
+        File.AppendAllText(Path.Combine(standby.Data, "postgresql.conf"), "recovery_min_apply_delay = '1d'\nfsync = off\n");
+    });
+
+    /// <summary>Promotes a standby with the WAL up to a position, as if the rest had not arrived before the primary failed.</summary>
+    public void PromoteAt(long position)
+    {
+        Stop("fast");
+        File.AppendAllText(
+            Path.Combine(Data, "postgresql.conf"),
+            $"recovery_min_apply_delay = 0\nrecovery_target_lsn = '{position >> 32:X}/{(uint)position:X}'\nrecovery_target_inclusive = off\n"
+            + "recovery_target_action = promote\nhot_standby = off\n");
+        Start();
+        // Without hot_standby, the server accepts connections only after its promotion.
+        SpinWait.SpinUntil(() => !File.Exists(Path.Combine(Data, "standby.signal")) && IsReady(), TimeSpan.FromMinutes(3)).ShouldBeTrue();
+
+        bool IsReady() => File.ReadLines(Path.Combine(Data, "postmaster.pid")).Last().StartsWith("ready", StringComparison.Ordinal);
     }
 
     public void Dispose()

@@ -97,6 +97,9 @@ internal sealed class NodeObserver : IDisposable
     /// <summary>Why the last store operation failed; null if it succeeded.</summary>
     public string? StoreFailure => Volatile.Read(ref storeFailure);
 
+    /// <summary>The first loss of commits that a takeover has found, or null. It stays until the node restarts.</summary>
+    public string? StoreLoss { get; private set; }
+
     /// <summary>The last failure of a loop, or null while all loops run.</summary>
     public string? Failure { get; private set; }
 
@@ -321,6 +324,13 @@ internal sealed class NodeObserver : IDisposable
     {
         storeFailure = failure;
         if (failure is not null) AddProblem("store", "", $"Cannot take over shard {shard}: {failure}");
+    }
+
+    public void CommitsLost(string loss)
+    {
+        StoreLoss ??= loss;
+        AddProblem("store", "", loss);
+        logger.CommitsLost(loss);
     }
 
     /// <summary>Records a completed takeover and the time since the shard's assignment.</summary>

@@ -345,11 +345,12 @@ internal sealed class NodeLoop
             var recovered = await store.TakeOverAsync(shard, owner, CancellationToken.None).ConfigureAwait(false);
             CrashPoint.Reached(CrashPoint.TakeoverAfterReading);
             observer.TookOver(shard, null);
+            if (recovered.Loss is { } loss) observer.CommitsLost(loss);
             mailbox.Post(new ShardTakenOver(recovered));
         }
         catch (StoreRefusedException refused)
         {
-            // The store has a new id, but this process still stamps its outputs with the old one. Only a restart fixes that.
+            // The store has a new id or has lost a configuration version, but this process still uses the old one. Only a restart fixes that.
             observer.TookOver(shard, refused.Message);
             refusal = refused;
             mailbox.Post(new TimePassed());

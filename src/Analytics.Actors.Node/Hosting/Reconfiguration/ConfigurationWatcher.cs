@@ -98,7 +98,8 @@ internal sealed class ConfigurationWatcher(
             catch (Exception failure)
             {
                 // For example, a topic cannot be created or a module cannot be built. Log once and retry, because the cause may be fixed.
-                var why = $"Cannot activate a newer configuration version; retrying. Cause: {failure.Message}";
+                var why = failure is StoreRefusedException ? failure.Message
+                    : $"Cannot activate a newer configuration version; retrying. Cause: {failure.Message}";
                 if (why != problem) observer.Warn(why);
                 problem = why;
             }

@@ -72,11 +72,17 @@ internal static class StoreCommands
     {
         await using var store = Connect(config, settings);
         var renewal = await store.RenewAsync(force, stop).ConfigureAwait(false);
+        var result = new JsonObject
+        {
+            ["before"] = renewal.Before,
+            ["after"] = renewal.After,
+            ["shards"] = renewal.Shards,
+            ["warnings"] = new JsonArray([.. renewal.Warnings.Select(warning => (JsonNode)warning)]),
+        };
         await output.WriteLineAsync(json
-            ? new JsonObject { ["before"] = renewal.Before, ["after"] = renewal.After, ["shards"] = renewal.Shards }.ToJsonString(
-                ReadableJson.Indented)
-            : $"The store id changed from {renewal.Before} to {renewal.After}. {renewal.Shards} shards have a new epoch.")
-            .ConfigureAwait(false);
+            ? result.ToJsonString(ReadableJson.Indented)
+            : $"The store id changed from {renewal.Before} to {renewal.After}. {renewal.Shards} shards have a new epoch."
+                + string.Concat(renewal.Warnings.Select(warning => $"\nWarning: {warning}"))).ConfigureAwait(false);
         return CommandRoot.Done;
     }
 

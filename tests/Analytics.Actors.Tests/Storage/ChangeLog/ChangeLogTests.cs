@@ -2,10 +2,12 @@ using System.Text;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Cluster;
+using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Storage.ChangeLog;
 using Analytics.Actors.Storage.Patches;
 using Analytics.Actors.Storage.PostgreSql;
 using Analytics.Actors.Storage.Sqlite;
+using Google.Protobuf;
 using static Analytics.Actors.Tests.Storage.ChangeLog.RandomCheckpoints;
 
 namespace Analytics.Actors.Tests.Storage.ChangeLog;
@@ -315,6 +317,50 @@ public sealed class ChangeLogTests(PostgreSqlServer server) : IClassFixture<Post
         await Should.ThrowAsync<InvalidDataException>(async () => await other.CommitAsync([Empty(Zero, epoch, 4)], default));
         await Should.ThrowAsync<InvalidDataException>(async () => await other.RenewAsync(force: true, default));
         (await Should.ThrowAsync<InvalidDataException>(async () => await store.TakeOverAsync(Zero, "node", default))).Message.ShouldContain("of shard 0");
+    }
+
+    /// <summary>Release 0.7 continued a log whose compaction a database failover had lost. Its patches then belonged to the rows in the table.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_log_that_an_earlier_release_continued_after_a_failover_is_repaired_with_a_warning(bool renews)
+    {
+        var (store, epoch) = await OpenWithPatchAsync(EntityKind.Window);
+        byte[] other = [.. LargeWindow(0).Reverse()];
+        await store.CommitAsync([Empty(Zero, epoch, 3) with { Entities = [new(EntityKind.Window, "a", other), new(EntityKind.Station, "b", [1])] }], default);
+        await store.CommitAsync([Station(epoch, 4)], default);
+        using var encoder = new ChangeLogEncoder();
+        var patch = PatchRows.Choose(new EntityState(EntityKind.Window, "a", LargeWindow(5)), LargeWindow(1));
+        foreach (var checkpoint in (ShardCheckpoint[])[Empty(Zero, epoch, 5) with { Entities = [patch] }, Station(epoch, 6)])
+        {
+            var bytes = Convert.ToHexString(encoder.Encode(checkpoint, new MemoryStream()));
+            await RunAsync($"INSERT INTO change_log VALUES (0, {checkpoint.Number}, '\\x{bytes}') RETURNING 1");
+        }
+
+        await RunAsync("UPDATE shard SET checkpoint = 6 WHERE shard = 0 RETURNING 1");
+
+        if (renews) (await store.RenewAsync(force: true, default)).Warnings.ShouldHaveSingleItem().ShouldContain("change log of shard 0 was repaired");
+        var recovered = await (await OpenAsync()).TakeOverWholeAsync(Zero, "node", default);
+        (recovered.Loss is null).ShouldBe(renews);
+        Print(recovered.Entities)
+            .ShouldBe(Print([new(EntityKind.Station, "a", [6]), new(EntityKind.Station, "b", [1]), new(EntityKind.Window, "a", LargeWindow(5))]));
+    }
+
+    [Theory]
+    [InlineData(2, null)]
+    [InlineData(21, "Shard 0 counts 21 stations, but has stored data of only 2.")]
+    public async Task A_renewal_reports_stations_that_the_shard_counts_but_the_store_lacks(int counted, string? warning)
+    {
+        var store = await OpenAsync();
+        var checkpoint = Empty(Zero, (await store.TakeOverAsync(Zero, "node", default)).Epoch, 1) with
+        {
+            ShardState = new ShardState { Stations = counted }.ToByteArray(),
+            Entities = [new(EntityKind.Station, "a", [1]), new(EntityKind.Window, "a\u001fT", [1]), new(EntityKind.Window, "b\u001fT", [1])],
+        };
+        await store.CommitAsync([checkpoint], default);
+        var warnings = (await store.RenewAsync(force: true, default)).Warnings;
+        if (warning is null) warnings.ShouldBeEmpty();
+        else warnings.ShouldHaveSingleItem().ShouldStartWith(warning);
     }
 
     public Task InitializeAsync() => Task.CompletedTask;

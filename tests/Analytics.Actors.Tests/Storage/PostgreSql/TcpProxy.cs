@@ -15,6 +15,7 @@ internal sealed class TcpProxy : IDisposable
     private readonly List<Socket> sockets = [];
     private readonly Lock gate = new();
     private volatile Trap? trap;
+    private volatile bool isRefusing;
 
     public TcpProxy(int serverPort)
     {
@@ -47,6 +48,13 @@ internal sealed class TcpProxy : IDisposable
         CutAll();
     }
 
+    /// <summary>Cuts the existing connections and all later ones, as if the server had failed.</summary>
+    public void Refuse()
+    {
+        isRefusing = true;
+        CutAll();
+    }
+
     public void Dispose()
     {
         listener.Stop();
@@ -72,8 +80,8 @@ internal sealed class TcpProxy : IDisposable
                 var server = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
                 client.NoDelay = true;
                 lock (gate) sockets.AddRange([client, server]);
-                if (trap is { Fault: Fault.Silence, IsSprung: true }) continue;
-                _ = RunAsync(client, server);
+                if (isRefusing) CutAll();
+                else if (trap is not { Fault: Fault.Silence, IsSprung: true }) _ = RunAsync(client, server);
             }
         }
         catch (Exception ended) when (ended is SocketException or ObjectDisposedException)

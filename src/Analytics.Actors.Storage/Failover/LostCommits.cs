@@ -1,0 +1,27 @@
+using Analytics.Actors.Core;
+
+namespace Analytics.Actors.Storage.Failover;
+
+/// <summary>The messages about commits that the database has lost.</summary>
+internal static class LostCommits
+{
+    private const string Remedy = "Stop all nodes, run \"analytics store renew\", and start the nodes again.";
+
+    private const string ReadAgain = "To rebuild their windows, read the records again with \"analytics positions set\".";
+
+    public static string Checkpoints(ShardId shard, long seen, long stored) =>
+        $"The database has lost commits: shard {shard} is at checkpoint {stored}, but checkpoint {seen} was committed. The shard repeats its work from "
+        + $"checkpoint {stored} and reuses sequence numbers, so consumers that deduplicate can discard new uploads. {Remedy}";
+
+    public static string Configuration(string database, long seen, long stored) =>
+        $"The database has lost commits: {database} has configuration version {stored}, but version {seen} was committed. {Remedy} "
+        + "Then apply the lost versions again.";
+
+    public static string RepairedLog(ShardId shard) =>
+        $"The change log of shard {shard} was repaired. An earlier release had continued it after a database failover. Stations that were loaded after the "
+        + $"failover may lack the changes of the minute before it. {ReadAgain}";
+
+    public static string Stations(ShardId shard, long counted, long stored) =>
+        $"Shard {shard} counts {counted} stations, but has stored data of only {stored}. The others either have no data, or an earlier release lost "
+        + $"their data in a database failover. {ReadAgain}";
+}
