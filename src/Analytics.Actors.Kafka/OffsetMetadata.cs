@@ -43,22 +43,24 @@ internal static unsafe class OffsetMetadata
         }
     }
 
-    /// <summary>Returns the distinct metadata strings of the group's committed offsets.</summary>
-    public static IReadOnlyCollection<string> Read(IntPtr client, IEnumerable<TopicPartition> partitions, TimeSpan limit)
+    /// <summary>Returns the group's committed offsets with their metadata strings. Partitions without a committed offset are omitted.</summary>
+    public static List<(PartitionOffset Position, string Note)> Read(IntPtr client, IEnumerable<TopicPartition> partitions, TimeSpan limit)
     {
         var offsets = rd_kafka_topic_partition_list_new(0);
         try
         {
             foreach (var partition in partitions) rd_kafka_topic_partition_list_add(offsets, partition.Topic, partition.Partition);
             Require((ErrorCode)rd_kafka_committed(client, offsets, (int)limit.TotalMilliseconds));
-            var notes = new HashSet<string>(StringComparer.Ordinal);
+            List<(PartitionOffset, string)> found = [];
             for (var index = 0; index < offsets->Count; index++)
             {
                 var offset = offsets->Elements[index];
-                if (offset.NoteSize > 0) notes.Add(Encoding.UTF8.GetString((byte*)offset.Note, (int)offset.NoteSize));
+                var note = offset.NoteSize > 0 ? Encoding.UTF8.GetString((byte*)offset.Note, (int)offset.NoteSize) : "";
+                var partition = new TopicPartition(NativeClient.Text(offset.Topic), offset.Partition);
+                if (offset.Offset >= 0) found.Add((new PartitionOffset(partition, offset.Offset), note));
             }
 
-            return notes;
+            return found;
         }
         finally
         {

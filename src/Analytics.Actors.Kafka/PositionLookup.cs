@@ -189,17 +189,24 @@ internal sealed class PositionLookup : IDisposable
         return true;
     });
 
-    /// <summary>Returns the metadata strings of the group's committed offsets for these partitions.</summary>
-    public Task<IReadOnlyCollection<string>> OffsetMetadataAsync(IReadOnlyCollection<TopicPartition> partitions) =>
+    /// <inheritdoc cref="OffsetMetadata.Read"/>
+    public Task<List<(PartitionOffset Position, string Note)>> OffsetMetadataAsync(IReadOnlyCollection<TopicPartition> partitions) =>
         QueryAsync("fetch the offset metadata", () => OffsetMetadata.Read(KafkaNative.ClientOf(reader.Handle).DangerousGetHandle(), partitions, timeout));
 
     /// <summary>
     /// Returns the id of each topic. The id is empty if the brokers do not support topic ids (before Kafka 2.8). A topic that cannot be described is
-    /// omitted, because an empty id would make it appear re-created.
+    /// omitted, because an empty id would make it appear re-created. The topics of the embedded broker end with it, so they get its cluster id.
     /// </summary>
     public async Task<IReadOnlyDictionary<string, string>> TopicIdsAsync(IReadOnlyCollection<string> topics)
     {
-        if (await IsEmbeddedAsync().ConfigureAwait(false)) return topics.ToDictionary(topic => topic, _ => "", StringComparer.Ordinal);
+        if (await IsEmbeddedAsync().ConfigureAwait(false))
+        {
+            // The client caches the cluster id until its next metadata response.
+            await PartitionCountsAsync().ConfigureAwait(false);
+            var cluster = await ClusterIdAsync().ConfigureAwait(false) ?? "";
+            return topics.ToDictionary(topic => topic, _ => cluster, StringComparer.Ordinal);
+        }
+
         return (await DescribeAsync(topics).ConfigureAwait(false)).Where(topic => !topic.Error.IsError)
             .ToDictionary(topic => topic.Name, topic => topic.TopicId?.ToString() is { } id && id.Any(character => character is not ('A' or '=')) ? id : "",
                 StringComparer.Ordinal);

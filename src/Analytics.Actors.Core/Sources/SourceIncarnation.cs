@@ -24,6 +24,9 @@ internal sealed record IncarnationFacts
     /// <summary>The topic id that the brokers report; empty if they have none.</summary>
     public string TopicId { get; init; } = "";
 
+    /// <summary>True for the embedded broker, which loses a log only as a whole.</summary>
+    public bool IsEmbedded { get; init; }
+
     /// <summary>True if the partition was added after the topic was first seen, or if the topic did not exist at the first lookup.</summary>
     public bool IsGrown { get; init; }
     public StartPosition Start { get; init; } = new(StartKind.Earliest);
@@ -90,7 +93,7 @@ internal static class SourceIncarnation
         if (furthest <= facts.Log.High && !isAnother) return new IncarnationDecision.Continue(row);
         // The topic id is unchanged, so a broker failure truncated the log. The truncation point is unknown, and the log may have grown since. All
         // shards therefore re-read from the lowest position, and also read every record that is newer than the last one read.
-        return facts.TopicId.Length > 0
+        return facts.TopicId.Length > 0 && !facts.IsEmbedded
             ? new IncarnationDecision.Restart(GapReason.BeyondEnd, furthest, Math.Clamp(LowestOffset(facts, row), facts.Log.Low, facts.Log.High),
                 incarnation + 1) { NewerThanMs = PositionToVerify(facts)?.LastTimestampMs }
             : RestartAt(isAnother ? GapReason.Recreated : GapReason.BeyondEnd, facts.Log.Low);

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using Analytics.Actors.Kafka;
 
 namespace Analytics.Actors.Node.Hosting.Consuming;
@@ -17,6 +18,13 @@ internal sealed record GroupClaim(string Store, string Node, long AtMs, long Eve
 
     /// <summary>The maximum refresh interval. With a longer interval, the claim of a killed cluster would block other clusters for too long.</summary>
     public static TimeSpan IntervalMax { get; } = TimeSpan.FromSeconds(15);
+
+    /// <summary>
+    /// The cluster id of the embedded broker to whose logs the offsets belong, or null for other brokers. A node that has not yet noticed a restart
+    /// commits the offsets of the lost logs to the new broker.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Cluster { get; init; }
 
     public long GoneAfterMs => MaxMissed * EveryMs;
 
@@ -43,6 +51,6 @@ internal sealed record GroupClaim(string Store, string Node, long AtMs, long Eve
     {
         var now = time.GetUtcNow().ToUnixTimeMilliseconds();
         var metadata = await lookup.OffsetMetadataAsync([.. topics.Select(topic => new Core.TopicPartition(topic, 0))]).ConfigureAwait(false);
-        return [.. metadata.Select(Parse).OfType<GroupClaim>().Where(claim => !isOurs(claim.Store) && claim.IsFresh(now))];
+        return [.. metadata.Select(committed => committed.Note).Distinct().Select(Parse).OfType<GroupClaim>().Where(claim => !isOurs(claim.Store) && claim.IsFresh(now))];
     }
 }

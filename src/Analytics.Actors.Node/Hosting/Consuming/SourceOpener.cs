@@ -83,6 +83,9 @@ internal sealed class SourceOpener : IAsyncDisposable
     private volatile bool isAnyChanged = true;
     private volatile bool hasOpened;
     private long? committedAt;
+
+    // The cluster id of the embedded broker at the last poll, or null for other brokers. A partition of an earlier id is unopened.
+    private string? embeddedId;
     private SourceHub? hub;
     private Task running = Task.CompletedTask;
 
@@ -163,7 +166,8 @@ internal sealed class SourceOpener : IAsyncDisposable
         try
         {
             // Clear the group claim. Nodes that keep running claim the group again.
-            if (committedAt is not null && SlowestPositions() is { Count: > 0 } least) await lookup.CommitAsync(least, "").ConfigureAwait(false);
+            if (committedAt is not null && PositionsToCommit() is { Count: > 0 } least)
+                await lookup.CommitAsync(least, embeddedId is null ? "" : Claim(atMs: 0, everyMs: 0)).ConfigureAwait(false);
         }
         catch (BrokerUnavailableException)
         {
@@ -280,8 +284,9 @@ internal sealed class SourceOpener : IAsyncDisposable
             var rows = (await store.UpdateSourcesAsync([], stopping.Token).ConfigureAwait(false)).ToDictionary(row => row.Partition);
             stored = await store.ReadPositionsAsync(stopping.Token).ConfigureAwait(false);
             shards.Post(new PositionsSeen(stored));
+            embeddedId = await lookup.IsEmbeddedAsync().ConfigureAwait(false) ? await lookup.ClusterIdAsync().ConfigureAwait(false) ?? embeddedId : null;
             foreach (var partition in wanted.Where(partition => !openings.TryGetValue(partition, out var opened)
-                || opened.Incarnation < rows.GetValueOrDefault(partition)?.Incarnation))
+                || (rows.TryGetValue(partition, out var row) && (opened.Incarnation < row.Incarnation || row.TopicId != (embeddedId ?? row.TopicId)))))
                 unopened.TryAdd(partition, new object());
             await PinStartsAsync(rows.Values, partitions).ConfigureAwait(false);
             if (!unopened.IsEmpty) await OpenAsync(unopened.ToDictionary(), rows, partitions).ConfigureAwait(false);
@@ -319,6 +324,7 @@ internal sealed class SourceOpener : IAsyncDisposable
             Row = rows.GetValueOrDefault(partition),
             Positions = [.. positions[partition]],
             TopicId = ids[partition.Topic],
+            IsEmbedded = embeddedId is not null,
             IsGrown = !rows.ContainsKey(partition)
                 && (awaited.ContainsKey(partition.Topic) || partition.Partition >= firstCounts.GetValueOrDefault(partition.Topic, int.MaxValue)
                     || starts.GetValueOrDefault(partition.Topic)?.Precedes(partition.Partition, ids[partition.Topic]) == true),
@@ -438,13 +444,16 @@ internal sealed class SourceOpener : IAsyncDisposable
     {
         if (committedAt is { } at && time.GetElapsedTime(at) < commitInterval) return;
         if (!await shards.AskShard(new ShardId(0), shard => shard is not null).WaitAsync(stopping.Token).ConfigureAwait(false)) return;
-        if (SlowestPositions() is not { Count: > 0 } least) return;
+        if (PositionsToCommit() is not { Count: > 0 } least) return;
         committedAt = time.GetTimestamp();
         // Only a poll renews the claim, however short the commit interval is.
         var everyMs = (long)Math.Max(commitInterval.TotalMilliseconds, Interval.TotalMilliseconds);
-        var claim = new GroupClaim(settings.StoreId, node, time.GetUtcNow().ToUnixTimeMilliseconds(), everyMs);
-        await lookup.CommitAsync(least, claim.ToString()).ConfigureAwait(false);
+        await lookup.CommitAsync(least, Claim(time.GetUtcNow().ToUnixTimeMilliseconds(), everyMs)).ConfigureAwait(false);
     }
+
+    private List<PartitionOffset> PositionsToCommit() => SlowestPositions().FindAll(least => embeddedId is null || !unopened.ContainsKey(least.Partition));
+
+    private string Claim(long atMs, long everyMs) => new GroupClaim(settings.StoreId, node, atMs, everyMs) { Cluster = embeddedId }.ToString();
 
     /// <summary>The position at which reading of a partition resumes.</summary>
     /// <param name="SkipTo">The offset at which shards resume if their own offset is no longer in the log.</param>

@@ -20,7 +20,8 @@ public sealed class GroupClaimTests : IDisposable
         await node.StartAsync();
         GroupClaim? claim = null;
         await node.WaitUntilAsync("the group is claimed", async () =>
-            (claim = (await node.Host.Connections!.Lookup.OffsetMetadataAsync([new TopicPartition("METERS", 0)])).Select(GroupClaim.Parse).FirstOrDefault())
+            (claim = (await node.Host.Connections!.Lookup.OffsetMetadataAsync([new TopicPartition("METERS", 0)]))
+                .Select(commit => GroupClaim.Parse(commit.Note)).FirstOrDefault())
             is not null);
 
         claim!.GoneAfterMs.ShouldBe(6_000, "a claim lasts for three polls of 2 s");

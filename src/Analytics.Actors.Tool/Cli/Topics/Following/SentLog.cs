@@ -1,6 +1,7 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Kafka;
+using Analytics.Actors.Node.Hosting.Consuming;
 using Analytics.Actors.Tool.RecordFiles.Logs.Following;
 using Analytics.Actors.Tool.Topics;
 
@@ -22,7 +23,7 @@ internal sealed class SentLog(KafkaTarget target, IReadOnlyList<TopicPartition> 
     // The offsets of the group have their own client, because a missing coordinator must not delay the log.
     private readonly PositionLookup topic = new(target.Kafka, "none"), group = new(target.Kafka, ShardSettings.PositionsGroupOf(target.Group));
     private readonly List<(FollowPosition Position, IReadOnlyDictionary<TopicPartition, long> Ends, long Bytes)> pending = [];
-    private Task<IReadOnlyDictionary<TopicPartition, long>?>? committed;
+    private Task<List<(PartitionOffset Position, string Note)>?>? committed;
     private IReadOnlyDictionary<TopicPartition, long> ends = new Dictionary<TopicPartition, long>();
     private string? clusterId;
     private SenderState saved = new();
@@ -109,18 +110,21 @@ internal sealed class SentLog(KafkaTarget target, IReadOnlyList<TopicPartition> 
     private bool HasLostRecordsOf(SenderState state) => ends.Values.Sum() < state.TopicEnd || clusterId != (state.ClusterId ?? clusterId);
 
     // The nodes commit the positions of their checkpoints to their consumer group.
-    private void Apply(IReadOnlyDictionary<TopicPartition, long> offsets)
+    private void Apply(List<(PartitionOffset Position, string Note)> commits)
     {
-        if (offsets.Count == 0) return;
-        // A node that has not yet noticed a restart of the broker commits offsets of the lost records. They can be recognized only
-        // while the new log is shorter.
-        var isStale = ends.Any(end => offsets.GetValueOrDefault(end.Key) > end.Value);
-        var count = isStale ? 0 : pending.TakeWhile(sent => sent.Ends.All(end => offsets.GetValueOrDefault(end.Key) >= end.Value)).Count();
+        if (commits.Count == 0) return;
+        var offsets = commits.Where(IsOfThisLog).ToDictionary(commit => commit.Position.Partition, commit => commit.Position.Next);
+        var count = offsets.Count < commits.Count ? 0
+            : pending.TakeWhile(sent => sent.Ends.All(end => offsets.GetValueOrDefault(end.Key) >= end.Value)).Count();
         if (count == 0 && HasReader) return;
         var applied = count > 0 ? pending[count - 1].Position : saved.Applied;
         pending.RemoveRange(0, count);
         Save(saved with { Applied = applied, HasReader = true });
     }
+
+    // A node that has not yet noticed a restart of the broker commits offsets of the lost records. Nodes up to 0.7 name no cluster id.
+    private bool IsOfThisLog((PartitionOffset Position, string Note) commit) => GroupClaim.Parse(commit.Note)?.Cluster is { } id
+        ? id == clusterId : commit.Position.Next <= ends.GetValueOrDefault(commit.Position.Partition);
 
     private void Save(SenderState state)
     {
@@ -128,12 +132,12 @@ internal sealed class SentLog(KafkaTarget target, IReadOnlyList<TopicPartition> 
         saved.Save(file);
     }
 
-    private async Task<IReadOnlyDictionary<TopicPartition, long>?> QueryCommittedAsync(CancellationToken cancellation)
+    private async Task<List<(PartitionOffset Position, string Note)>?> QueryCommittedAsync(CancellationToken cancellation)
     {
         try
         {
             await Task.Delay(QueryInterval, cancellation).ConfigureAwait(false);
-            return await group.CommittedAsync(partitions).ConfigureAwait(false);
+            return await group.OffsetMetadataAsync(partitions).ConfigureAwait(false);
         }
         catch (BrokerUnavailableException)
         {

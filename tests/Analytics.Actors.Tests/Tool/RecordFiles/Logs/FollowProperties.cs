@@ -1,8 +1,10 @@
 using System.Net;
 using System.Net.Sockets;
+using Analytics.Actors.Core;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Embedded;
+using Analytics.Actors.Node.Hosting.Consuming;
 using Analytics.Actors.Tests.Core.Pipeline;
 using Analytics.Actors.Tests.Node.Http;
 using Analytics.Actors.Tests.Tool.Cli;
@@ -102,19 +104,45 @@ public sealed class FollowProperties : IAsyncLifetime, IDisposable
         Output.ShouldContain($"from line 5 of {Log}-{clock:yyyyMMdd}.gz.");
     }
 
-    [Fact]
-    public async Task Offsets_that_a_node_commits_for_the_previous_broker_confirm_no_line()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Offsets_that_a_node_commits_for_the_previous_broker_confirm_no_line(bool namesCluster)
     {
         await ToggleNodeAsync();
+        var claim = new GroupClaim("store", "node", 0, 0) { Cluster = namesCluster ? clusterIds.Single() : null };
         await RestartBrokerAsync();
         await BeginAsync();
-        using var admin = new TopicAdmin(KafkaClientOptions.ForEmbeddedBroker(proxy!.Address), timeout: Waiting.Timeout);
-        var partitions = Enumerable.Range(0, (await admin.GetPartitionCountAsync("frames")).ShouldNotBeNull());
-        await admin.SetCommittedAsync(
-            ShardSettings.PositionsGroupOf(LiveNode.Group), [.. partitions.Select(number => new PartitionOffset(new("frames", number), 1_000))]);
+        using var lookup = NewLookup();
+        // Without a cluster id, only an offset beyond the end of the log shows that it belongs to another log.
+        var ends = await lookup.EndsAsync(await PartitionsAsync(lookup));
+        await lookup.CommitAsync([.. ends.Select(end => new PartitionOffset(end.Key, namesCluster ? end.Value : 1_000))], claim.ToString());
 
         await UntilAsync(() => State!.HasReader);
         State!.Applied!.Offset.ShouldBe(0);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_node_recognizes_a_restarted_broker_by_its_cluster_id_and_names_it_in_its_commits(bool isRunning)
+    {
+        await BeginAsync();
+        await AwaitAppliedAsync();
+        await ToggleSenderAsync();
+        var before = await node!.Host.Context.Dependencies.Store.UpdateSourcesAsync([], default);
+        if (!isRunning) await ToggleNodeAsync();
+        await RestartBrokerAsync();
+        if (!isRunning) await ToggleNodeAsync();
+
+        using var lookup = NewLookup();
+        var (partitions, id) = (await PartitionsAsync(lookup), await lookup.ClusterIdAsync());
+        await Waiting.UntilAsync(
+            async () => (await lookup.OffsetMetadataAsync(partitions)).Count(commit => GroupClaim.Parse(commit.Note)?.Cluster == id) == partitions.Count,
+            () => Task.FromResult("The node has not committed offsets for the new broker."));
+        // Some partitions were empty and still are, so only the cluster id shows their restart.
+        (await node!.Host.Context.Dependencies.Store.UpdateSourcesAsync([], default)).Select(row => (row.Partition, row.Incarnation, row.TopicId))
+            .ShouldBe(before.Select(row => (row.Partition, row.Incarnation + 1, id!)));
     }
 
     [Fact]
@@ -203,6 +231,12 @@ public sealed class FollowProperties : IAsyncLifetime, IDisposable
         File.WriteAllBytes($"{rotated}.gz", SeveralLogsTests.Gzip([File.ReadAllText(rotated)]));
         File.Delete(rotated);
     }
+
+    private static async Task<List<TopicPartition>> PartitionsAsync(PositionLookup lookup) =>
+        [.. Enumerable.Range(0, (await lookup.PartitionCountsAsync())["frames"]).Select(number => new TopicPartition("frames", number))];
+
+    private PositionLookup NewLookup() =>
+        new(KafkaClientOptions.ForEmbeddedBroker(proxy!.Address), ShardSettings.PositionsGroupOf(LiveNode.Group), timeout: Waiting.Timeout);
 
     private async Task RestartBrokerAsync(int linesWhileDown = 0)
     {
