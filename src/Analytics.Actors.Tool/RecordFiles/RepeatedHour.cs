@@ -16,9 +16,16 @@ internal sealed class RepeatedHour(LocalClock zone, bool hasUniqueTimes) : IDisp
     private readonly Dictionary<(string Series, long Day), List<int>> bySeries = [];
     private long rises, falls;
     private long? previousMs;
+    private bool wasHeld;
+
+    // The directions of the steps that do not stay within a repeated hour.
+    private bool risesOutside, fallsOutside;
 
     /// <summary>True if rows are in the repeated hour, and the table has no order that could show their occurrence.</summary>
     public bool IsUncertain => times.Count > 0 && Math.Min(rises, falls) > 2 && Math.Min(rises, falls) * 3 > Math.Max(rises, falls);
+
+    /// <summary>True after <see cref="Resolve"/> if the rows of a series show no change of the clock, so that they got the first occurrence.</summary>
+    public bool HasAssumed { get; private set; }
 
     /// <summary>Takes each row in the order of the file. Returns true if it keeps the row until <see cref="Resolve"/>.</summary>
     /// <param name="row">A row whose timestamp is the first occurrence of its local time.</param>
@@ -28,8 +35,11 @@ internal sealed class RepeatedHour(LocalClock zone, bool hasUniqueTimes) : IDisp
         if (zone.IsFixed || row.TimestampMs is not { } timeMs) return false;
         if (timeMs > previousMs) rises++;
         if (timeMs < previousMs) falls++;
-        previousMs = timeMs;
-        if (SecondOf(timeMs) == timeMs) return false;
+        var isHeld = SecondOf(timeMs) != timeMs;
+        risesOutside |= !(isHeld && wasHeld) && timeMs > previousMs;
+        fallsOutside |= !(isHeld && wasHeld) && timeMs < previousMs;
+        (previousMs, wasHeld) = (timeMs, isHeld);
+        if (!isHeld) return false;
         var key = (seriesOf(), zone.ToLocalMs(timeMs) / DayMs);
         if (!bySeries.TryGetValue(key, out var rows)) bySeries.Add(key, rows = []);
         rows.Add(times.Count);
@@ -41,26 +51,39 @@ internal sealed class RepeatedHour(LocalClock zone, bool hasUniqueTimes) : IDisp
     /// <summary>Returns the held rows with their timestamps. Call it once, after the last row.</summary>
     public IEnumerable<RecordedLine> Resolve()
     {
-        foreach (var rows in bySeries.Values)
+        var isReversed = risesOutside == fallsOutside ? falls > rises : fallsOutside;
+        var changes = bySeries.GroupBy(series => series.Key.Day, series => series.Value)
+            .ToDictionary(day => day.Key, day => FindChange([.. day.SelectMany(rows => rows).Order()], isReversed));
+        foreach (var ((_, day), rows) in bySeries)
         {
-            if (falls > rises) rows.Reverse();
+            if (isReversed) rows.Reverse();
             HashSet<long> taken = [];
             var beforeMs = long.MinValue;
             var isSetBack = false;
             foreach (var row in rows)
             {
                 var (firstMs, secondMs) = (times[row], SecondOf(times[row]));
-                isSetBack |= firstMs < beforeMs;
+                isSetBack |= changes[day] is { } change ? row == change || row > change != isReversed : firstMs < beforeMs;
                 beforeMs = firstMs;
                 var (likelyMs, otherMs) = isSetBack ? (secondMs, firstMs) : (firstMs, secondMs);
                 times[row] = hasUniqueTimes && !taken.Add(likelyMs) ? otherMs : likelyMs;
             }
+
+            HasAssumed |= !isSetBack && changes[day] is null;
         }
 
         return held.Read().Select((row, index) => row with { TimestampMs = times[index] });
     }
 
     public void Dispose() => held.Dispose();
+
+    // If the whole table is sorted by time, one step back shows the change for all series. Returns the earliest row after it, or null.
+    private int? FindChange(List<int> rows, bool isReversed)
+    {
+        if (risesOutside && fallsOutside) return null;
+        if (isReversed) rows.Reverse();
+        return rows.Skip(1).Where((row, index) => times[row] < times[rows[index]]).ToList() is [var only] ? only : null;
+    }
 
     private long SecondOf(long timeMs) => zone.ToUtcCandidates(zone.ToLocalMs(timeMs)).SecondMs;
 }

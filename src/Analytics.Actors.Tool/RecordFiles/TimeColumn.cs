@@ -16,6 +16,9 @@ internal sealed partial class TimeColumn(bool? givenDayFirst)
     private (long Line, string Value)? monthFirst;
     private (long Line, string Value)? undecided;
 
+    // A date with points begins with the day unless the column shows otherwise. Its evidence concerns only the other dates with points.
+    private (long Line, string Value)? pointedDayFirst, pointedMonthFirst;
+
     /// <summary>True if a cell is a time with a plausible year, or a placeholder for a time.</summary>
     public bool HasTimes { get; private set; }
 
@@ -26,7 +29,7 @@ internal sealed partial class TimeColumn(bool? givenDayFirst)
 
     /// <summary>The reason why the order of day and month is unknown, or null if the order is known or not needed.</summary>
     public (long Line, string Text)? Problem =>
-        dayFirst is { } day && monthFirst is { } month
+        (dayFirst ?? (pointedMonthFirst is null ? null : pointedDayFirst)) is { } day && monthFirst is { } month
             ? (day.Line, $"\"{day.Value}\" begins with the day, but \"{month.Value}\" in line {month.Line} begins with the month. "
                 + "Write all dates as yyyy-MM-dd.")
         : IsDayFirst is null && undecided is { } first
@@ -34,7 +37,14 @@ internal sealed partial class TimeColumn(bool? givenDayFirst)
                 + "Pass --date-order day-first or --date-order month-first.")
         : null;
 
-    public static bool LooksLikeTime(string cell) => Parse(cell, true, out _) || Parse(cell, false, out _) || ShortYear().IsMatch(cell);
+    public static bool LooksLikeTime(string cell) => ParseLocal(cell, true, out _) || ParseLocal(cell, false, out _) || ShortYear().IsMatch(cell);
+
+    /// <summary>Returns true for a date such as <c>04.11.2025</c>, which nodes always read with the day first.</summary>
+    public static bool HasPoints(string cell) => cell is [_, '.', ..] or [_, _, '.', ..] && PointedDate().IsMatch(cell);
+
+    /// <summary>Returns a time of day such as <c>08.15</c> or <c>8h15</c> with colons, also if it follows a date. Other text stays unchanged.</summary>
+    public static string WithColons(string cell) => LocalTimeOfDay().Replace(
+        cell, found => $"{found.Groups["h"]}:{found.Groups["m"]}{(found.Groups["s"].Success ? $":{found.Groups["s"]}" : "")}");
 
     /// <summary>Returns the year of a time before 1970, unless calendars and clocks begin in that year. Returns null for any other cell.</summary>
     public static int? ImplausibleYear(string cell) => Parse(cell, true, out var time) || Parse(cell, false, out time) ? ImplausibleYear(time) : null;
@@ -43,7 +53,9 @@ internal sealed partial class TimeColumn(bool? givenDayFirst)
     public static string Advice(string cell) =>
         ImplausibleYear(cell) is { } year
             ? $"Its year {year:0000} is implausible. Correct the years in the file{(year < 100 ? $", such as {year:0000} to {2000 + year}" : "")}."
-        : Parse(cell, true, out _) || Parse(cell, false, out _)
+        : ParseLocal(cell, true, out _) is var isDayFirst && isDayFirst != ParseLocal(cell, false, out _)
+            ? $"It begins with the {(isDayFirst ? "day" : "month")}, but the column is read in the other order. Check --date-order, or write yyyy-MM-dd."
+        : isDayFirst
             ? "The rows do not show whether the day or the month comes first. Pass --date-order day-first or month-first, or write yyyy-MM-dd."
         : ShortYear().IsMatch(cell) ? "Its year has two digits. Pass --date-order day-first or --date-order month-first, or write the year with four digits."
         : SerialDay().IsMatch(cell) ? "It looks like the day number of a spreadsheet. Format the column as yyyy-mm-dd hh:mm:ss and save the file again."
@@ -52,21 +64,34 @@ internal sealed partial class TimeColumn(bool? givenDayFirst)
     /// <summary>Takes the evidence of a cell. Returns false if the cell is not a time.</summary>
     public bool Observe(string cell, long line)
     {
-        if (TryRead(cell, givenDayFirst, out var time, out _)) return Note(time, cell, line);
-        if (givenDayFirst is not null) return false;
-        var (asDayFirst, asMonthFirst) = (Parse(cell, true, out var one), Parse(cell, false, out var other));
+        if (givenDayFirst is not null) return TryRead(cell, out var given) && Note(given, cell, line);
+        var hasPoints = HasPoints(cell);
+        if (!hasPoints && Parse(cell, null, out var time)) return Note(time, cell, line);
+        var (asDayFirst, asMonthFirst) = (ParseLocal(cell, true, out var one), ParseLocal(cell, false, out var other));
         if (!asDayFirst && !asMonthFirst) return false;
-        if (!asMonthFirst) dayFirst ??= (line, cell);
-        else if (!asDayFirst) monthFirst ??= (line, cell);
-        else if (one != other) undecided ??= (line, cell);
+        if (!asDayFirst) monthFirst ??= (line, cell);
+        if (hasPoints)
+        {
+            if (!asDayFirst) pointedMonthFirst ??= (line, cell);
+            if (!asMonthFirst) pointedDayFirst ??= (line, cell);
+        }
+        else if (!asMonthFirst)
+        {
+            dayFirst ??= (line, cell);
+        }
+        else if (asDayFirst && one != other)
+        {
+            undecided ??= (line, cell);
+        }
+
         return Note(asDayFirst ? one : other, cell, line);
     }
 
-    public bool TryRead(string cell, out ParsedTime time) => TryRead(cell, IsDayFirst ?? true, out time, out _);
+    public bool TryRead(string cell, out ParsedTime time) => TryRead(cell, out time, out _);
 
     /// <summary>Returns the cell in a notation that nodes read without knowing the column. A cell that is not a time stays unchanged.</summary>
     public string Normalize(string cell) =>
-        !TryRead(cell, IsDayFirst ?? true, out var time, out var isLocalNotation) || !isLocalNotation
+        !TryRead(cell, out var time, out var isLocalNotation) || !isLocalNotation
             ? cell
             : TimeParts.Format(time) ?? cell;
 
@@ -81,13 +106,19 @@ internal sealed partial class TimeColumn(bool? givenDayFirst)
         return true;
     }
 
-    private bool TryRead(string cell, bool? isDayFirst, out ParsedTime time, out bool isLocalNotation)
+    private bool TryRead(string cell, out ParsedTime time, out bool isLocalNotation)
     {
+        var hasPoints = HasPoints(cell);
+        var isDayFirst = (hasPoints && pointedDayFirst is not null) || (IsDayFirst ?? true);
         isLocalNotation = false;
-        if (Parse(cell, null, out time)) return true;
+        if ((isDayFirst || !hasPoints) && Parse(cell, null, out time)) return true;
         isLocalNotation = true;
-        return isDayFirst is not null && Parse(givenDayFirst is null ? cell : ShortYear().Replace(cell, "${date}20${year}"), isDayFirst, out time);
+        return ParseLocal(givenDayFirst is null ? cell : ShortYear().Replace(cell, "${date}20${year}"), isDayFirst, out time);
     }
+
+    // Also reads the notations that only tables have.
+    private static bool ParseLocal(string cell, bool isDayFirst, out ParsedTime time) =>
+        Parse(cell.Length > CharsMax ? cell : WithColons(HasPoints(cell) ? PointedDate().Replace(cell, "$1/$2/") : cell), isDayFirst, out time);
 
     /// <summary>Reads a time without the evidence of a column. If <paramref name="isDayFirst"/> is null, an ambiguous date is not a time.</summary>
     public static bool Parse(ReadOnlySpan<char> cell, bool? isDayFirst, out ParsedTime time)
@@ -124,6 +155,12 @@ internal sealed partial class TimeColumn(bool? givenDayFirst)
 
     [GeneratedRegex(@"^(?<date>\d{1,2}[-/.](\d{1,2}|[A-Za-z]{3})[-/.])(?<year>\d\d)(?!\d)")]
     private static partial Regex ShortYear();
+
+    [GeneratedRegex(@"^([0-9]{1,2})\.([0-9]{1,2})\.(?=[0-9]{2})")]
+    private static partial Regex PointedDate();
+
+    [GeneratedRegex(@"(?<=^| )(?:(?:klo|kl\.?) )?(?<h>[0-9]{1,2})[.h:](?<m>[0-9]{2})(?:[.:](?<s>[0-9]{2}))?(?: Uhr)?(?=$| ?[AaPp][Mm]$| ?[+Z])")]
+    private static partial Regex LocalTimeOfDay();
 
     [GeneratedRegex(@"^[3-6]\d{4}([.,]\d+)?$")]
     private static partial Regex SerialDay();

@@ -72,7 +72,7 @@ internal sealed partial class LogClock(string name, FileSettings settings)
         }
 
         previous = frame;
-        if (TimeColumn.Parse(frame.Time, null, out var time)) Observe(frame, time);
+        if (IsComplete(frame.Time, out var time)) Observe(frame, time);
         else if (frame.Time.Length > 0) Vote(frame);
     }
 
@@ -158,13 +158,16 @@ internal sealed partial class LogClock(string name, FileSettings settings)
         long? lastMs = null;
         foreach (var frame in frames)
         {
-            var wasComplete = TimeColumn.Parse(frame.Time, null, out var parsed);
+            var wasComplete = IsComplete(frame.Time, out var parsed);
             ParsedTime? time = wasComplete ? parsed : null;
             if (!wasComplete && frame.Time.Length > 0) time = Complete(frame, lastMs);
             lastMs = time?.Ms ?? lastMs;
             yield return (frame, time, wasComplete);
         }
     }
+
+    private bool IsComplete(string text, out ParsedTime time) =>
+        TimeColumn.Parse(text, null, out time) && !(settings.IsDayFirst == false && TimeColumn.HasPoints(text));
 
     // A charger's time may be that of a queued message, so it can only show that more time has passed.
     private ParsedTime? Complete(in LoggedFrame frame, long? lastMs)
