@@ -250,6 +250,23 @@ public sealed class LookupChangeTests
         ConfigurationPlan.Of(table, PipelineWith("", "")).Changes.ShouldContain(change => change.Effect.Contains("only without a backlog"));
     }
 
+    [Fact]
+    public void The_plan_warns_of_each_limit_of_a_lookup_change()
+    {
+        var (none, table, topic) = (PipelineWith("", ""), PipelineWith(Table), PipelineWith(Registry));
+        LookupWarnings.Of(table, table, hasEarlierNodes: true).ShouldBeEmpty();
+        LookupWarnings.Of(none, table, hasEarlierNodes: true).First().ShouldStartWith("Nodes of an earlier release");
+        LookupWarnings.Of(none, topic, hasEarlierNodes: false).First().ShouldContain("lookup sites has entries with different sites");
+        LookupWarnings.Of(table, none, hasEarlierNodes: false).First().ShouldContain("count attempts twice");
+
+        LookupWarnings.Of(Power(""), Power(""", "station": { "lookup": "sites", "by": "charger" }"""), hasEarlierNodes: false)
+            .ShouldHaveSingleItem().ShouldStartWith("The windows of P do not move.");
+
+        static PipelineConfiguration Power(string station) => PipelineFiles.Valid($$"""
+            { "timeZone": "Z", "lookups": { {{Table}} }, "topics": { "P": { "source": "frames", "ocpp": "power"{{station}} } }, "modules": {} }
+            """);
+    }
+
     // The timeline is older than the events that the charger keeps, and has more intervals than fit into one item.
     private static FleetNode Observed(CoreNodeOptions options)
     {
