@@ -472,7 +472,13 @@ internal sealed class StationDiagnosis
             return Is(Waits, string.Join(", ", missing.Select(topic => pipeline.Topics[topic].OutputOf)), $"analytics station {id}");
         // A result remains valid after its call has left the history, and after a later call has returned no result.
         if (HasResult(module))
-            return Is(Succeeds, "", $"analytics results {name} --station {id}", windows.GetValueOrDefault(module.OutputTopic)?.NewestMs);
+        {
+            var resultMs = station.Recent.Where(outcome => outcome.Module == name && outcome.Outcome == Outcome.Result).Max(outcome => (long?)outcome.AtMs);
+            var why = last is { } later ? $"a later call had no result{(later.Reason.Length > 0 ? $": {later.Reason}" : "")}" : "";
+            return Is(Succeeds, why, $"analytics results {name} --station {id}")
+                with { AtMs = resultMs ?? windows.GetValueOrDefault(module.OutputTopic)?.NewestMs };
+        }
+
         if (last is { } outcome) return Is(NoResult, outcome.Reason, tryIt);
         if (facts.Silent.Length > 0) return Is(Unknown, $"node {facts.Silent} is unreachable", "analytics cluster status");
         var callers = module.Topics.Where(topic => pipeline.Triggers(topic, module)).DefaultIfEmpty("its interval");

@@ -143,7 +143,7 @@ internal sealed class StationCommands(CliContext context)
         if (topics[false].Any()) text.Add($"No data: {string.Join(", ", topics[false].Select(topic => Text(topic!["topic"])))}");
         var modules = response["modules"] as JsonArray ?? [];
         if (modules.Count > 0) text.AddRange(["", Render(
-            ["module", "state", ">latest call", "detail"],
+            ["module", "state", ">when", "detail"],
             modules.Select(module =>
                 (IReadOnlyList<string>)[Text(module!["module"]), Label(module["state"]), Since(module["time"]), Text(module["why"])]))]);
         return string.Join('\n', text);

@@ -208,6 +208,24 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
         Next(why, 0).ShouldBe("analytics station S2 resume");
     }
 
+    [Fact]
+    public async Task A_result_keeps_its_time_when_a_later_call_has_none()
+    {
+        var calls = 0;
+        await node.DisposeAsync();
+        node = new LiveNode(broker, folder.FullName, pipeline, new TestModule("advice", (_, _) => ModuleResult.Nothing), new TestModule(
+            "peak", (_, _) => calls++ == 0 ? ModuleResult.Write(writer => writer.WriteNumber("kw", 1)) : ModuleResult.NoResult("no input")));
+        await node.StartAsync();
+        await node.WaitReadyAsync();
+        await platform.SendRealtimeAsync("S3");
+        var first = Peak(await UntilAsync("S3", response => State(response, "modules", "peak") == "answers"));
+        await platform.SendRealtimeAsync("S3");
+        var later = Peak(await UntilAsync("S3", response => (string?)Peak(response)["why"] == "a later call had no result: no input"));
+        ((long)later["time"]!).ShouldBe((long)first["time"]!);
+
+        static JsonNode Peak(JsonNode why) => why["modules"]!.AsArray().Single(module => (string?)module!["module"] == "peak")!;
+    }
+
     private static string Next(JsonNode why, int finding) => why["findings"]![finding]!["next"]!.ToString();
 
     private static string? State(JsonNode why, string list, string name) =>
