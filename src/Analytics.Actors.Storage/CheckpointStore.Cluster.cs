@@ -42,6 +42,16 @@ partial class CheckpointStore
     public ValueTask<IReadOnlyList<NumberedEvent>> ReadEventsAsync(long? after, int limit, CancellationToken cancellation) =>
         QueryAsync(session => NodeQueries.ReadEventsAsync(session, after, limit), cancellation);
 
+    /// <summary>Stores the counters of a node's process by the start of their time step, and deletes the earlier steps of all processes.</summary>
+    public ValueTask SaveActivityAsync(string session, IReadOnlyList<(long StartMs, string Counters)> steps, long keptFromMs, CancellationToken cancellation) =>
+        ChangeAsync(opened => NodeQueries.SaveActivity(opened, session, steps, keptFromMs), cancellation);
+
+    /// <summary>Reads the counters of all processes apart from the given sessions.</summary>
+    public ValueTask<List<string>> ReadActivityAsync(IEnumerable<string> except, long fromMs, CancellationToken cancellation) => QueryAsync(
+        session => session.ReadAsync(
+            "SELECT counters FROM node_activity WHERE start_ms >= $1 AND replace($2, session, '') = $2", row => row.Text(0), fromMs, string.Join(' ', except)),
+        cancellation);
+
     public ValueTask<string> FoundAsync(string session, string cluster, CancellationToken cancellation) =>
         WriteClusterAsync(opened => MembershipQueries.FoundAsync(opened, session, cluster), cancellation);
 

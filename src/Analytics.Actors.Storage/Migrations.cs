@@ -390,6 +390,16 @@ internal static class Migrations
             // The chunks are already compressed.
             PostgreSqlSuffix = "ALTER TABLE code_chunk ALTER COLUMN bytes SET STORAGE EXTERNAL;",
         },
+        new(17, "node activity",
+            // The counters of each process in the last hour, as the JSON objects of /api/v1/history.
+            Sql: """
+                CREATE TABLE node_activity (
+                    session   Name NOT NULL,
+                    start_ms  Long NOT NULL,
+                    counters  Text NOT NULL,
+                    PRIMARY KEY (session, start_ms)
+                ) WITHOUT ROWID;
+                """),
     ];
 
     /// <summary>The first schema version that records previous store ids.</summary>

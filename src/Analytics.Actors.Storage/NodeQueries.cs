@@ -68,6 +68,16 @@ internal static class NodeQueries
         return fenced;
     }
 
+    public static void SaveActivity(StoreSession session, string process, IReadOnlyList<(long StartMs, string Counters)> steps, long keptFromMs)
+    {
+        var upsert = session.Each("""
+            INSERT INTO node_activity (session, start_ms, counters) VALUES ($1, $2, $3)
+            ON CONFLICT (session, start_ms) DO UPDATE SET counters = excluded.counters
+            """);
+        foreach (var (startMs, counters) in steps) upsert.Add(process, startMs, counters);
+        session.Add("DELETE FROM node_activity WHERE start_ms < $1", keptFromMs);
+    }
+
     public static void Append(StoreSession session, IReadOnlyList<ClusterEvent> events)
     {
         // Numbers are assigned before the commit. Without the lock, a reader could see event 11 before event 10 and would never read 10.

@@ -75,7 +75,7 @@ internal sealed record NodeEntry(
 }
 
 /// <summary>The current load of a node.</summary>
-/// <param name="RecordsPerSecond">The rate at which its shards applied records during the last few seconds.</param>
+/// <param name="RecordsPerSecond">The rate at which its shards applied station events during the last few seconds.</param>
 /// <param name="CallsRunning">The number of running module calls.</param>
 /// <param name="CpuShare">CPU usage across all processors, from 0 to 1.</param>
 /// <param name="MemoryBytes">Resident memory.</param>
@@ -94,6 +94,9 @@ internal sealed record NodeRow(NodeEntry Entry, long AgeMs, string Removed = "",
     public long SilentMs => AgeMs - ReadMs;
 
     public bool IsVanished => IsExpected && SilentMs > VanishedAfterMs;
+
+    /// <summary>True if the node has vanished, has stopped or was declared down. Its last load is then obsolete.</summary>
+    public bool IsGone => IsVanished || !IsExpected;
 
     /// <summary>True if the node has a recent heartbeat, and has neither stopped nor been declared down.</summary>
     public bool IsAlive => IsExpected && AgeMs <= VanishedAfterMs;

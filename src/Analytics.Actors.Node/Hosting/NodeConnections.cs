@@ -1,8 +1,10 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Hosting.Consuming;
+using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.LogEvents;
 using Analytics.Actors.Node.Membership;
 using Microsoft.Extensions.Logging;
@@ -16,6 +18,7 @@ namespace Analytics.Actors.Node.Hosting;
 internal sealed class NodeConnections
 {
     private readonly ILogger logger;
+    private readonly NodeObserver observer;
 
     /// <param name="identity">What the node publishes about itself in the store.</param>
     /// <param name="isRunning">Whether startup has finished. Only then do silent brokers make the node give up its shards.</param>
@@ -24,6 +27,7 @@ internal sealed class NodeConnections
         var options = context.Options;
         var dependencies = context.Dependencies;
         logger = context.Logger;
+        observer = context.Observer;
         Store = store;
         Registrar = new ClusterRegistrar(dependencies.Store, identity, dependencies.Time, logger);
         var member = new ClusterSystemSettings(
@@ -35,6 +39,10 @@ internal sealed class NodeConnections
         Brokers = new BrokerProbe(Lookup, $"{options.Group}.dead-letters", dependencies.Time);
         Membership = new ClusterMembership(member, Registrar, options.Cluster.Seeds, () => isRunning() ? Brokers.SilentFor : null, logger);
         context.Observer.ClusterListener = Registrar.Report;
+        Activity = new ActivityArchive(observer.LastHour, dependencies.Store, Registrar.Session, dependencies.Time);
+        Registrar.HeartbeatStored += () => _ = Activity.Save();
+        Registrar.Vanished += row => observer.NodeLost($"Node {row.Entry.Node} has sent no heartbeat since "
+            + $"{RecordTimestamp.Format(dependencies.Time.GetUtcNow().ToUnixTimeMilliseconds() - row.AgeMs)}. Other nodes take over its shards.");
         Registrar.Start();
         Membership.Start();
     }
@@ -44,6 +52,7 @@ internal sealed class NodeConnections
     /// <summary>Writes this node's row and the cluster events to the store, and reads the rows of the other nodes.</summary>
     public ClusterRegistrar Registrar { get; }
 
+    public ActivityArchive Activity { get; }
     public ClusterMembership Membership { get; }
     public PositionLookup Lookup { get; }
     public BrokerProbe Brokers { get; }
@@ -59,6 +68,7 @@ internal sealed class NodeConnections
         var fenced = await Registrar.FenceAsync(node, by, cancellation).ConfigureAwait(false);
         if (Registrar.Rows.FirstOrDefault(row => row.Entry.Node == node) is { } row) Membership.Remove(row.Entry.Member.Address);
         logger.NodeDown(node, by, fenced.Count == 0 ? "none" : string.Join(", ", fenced));
+        observer.NodeLost($"Node {node} was declared down by {by}.");
         Registrar.Wake();
         return fenced;
     }
@@ -67,7 +77,7 @@ internal sealed class NodeConnections
     /// <param name="unfinished">The work that the shutdown did not finish.</param>
     public async Task DeregisterAsync(IEnumerable<string> unfinished)
     {
-        await Membership.DisposeAsync().ConfigureAwait(false);
+        await Task.WhenAll(Activity.FlushAsync(), Membership.DisposeAsync().AsTask()).ConfigureAwait(false);
         if (!await Registrar.LeaveAsync(string.Join("; ", unfinished)).ConfigureAwait(false))
             logger.LeaveNotStored();
     }

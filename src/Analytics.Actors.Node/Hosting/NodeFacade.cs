@@ -37,6 +37,7 @@ internal sealed class NodeFacade(NodeHost host) : IShardAccess, IModuleAccess, I
 
     public string StoreId => host.Connections?.Store.StoreId ?? "";
     public ClusterRegistrar? Cluster => host.Connections?.Registrar;
+    public ActivityArchive? Activity => host.Connections?.Activity;
     public IReadOnlyList<MemberView> Members => host.Connections?.Membership.Members ?? [];
 
     public AdminServices? Admin => host.Running?.Admin;

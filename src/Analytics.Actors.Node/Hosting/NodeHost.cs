@@ -127,6 +127,7 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
         if (store.Warning is { } warning) Context.Observer.Warn(warning);
         // The registration overwrites this row.
         var predecessor = (await parts.Store.ReadNodesAsync(cancellation).ConfigureAwait(false)).FirstOrDefault(row => row.Entry.Node == options.NodeId);
+        if (predecessor is { IsExpected: true }) Context.Observer.NodeLost($"Node {options.NodeId} has started again without a graceful shutdown.");
         var identity = new NodeIdentity(
             options.NodeId, ProductVersion.Text, options.Roles.Names, StartedAt,
             () => NodeRoles.AddressOf(options.Advertise, ListeningAt), SampleAsync);

@@ -82,6 +82,9 @@ internal interface IClusterAccess : INodeInfo
     /// <summary>Null until the store is open.</summary>
     ClusterRegistrar? Cluster { get; }
 
+    /// <summary>Null until the store is open.</summary>
+    ActivityArchive? Activity { get; }
+
     /// <summary>The members as this node sees them. The list is empty while this node is not a member.</summary>
     IReadOnlyList<MemberView> Members { get; }
 

@@ -46,7 +46,7 @@ internal static class NodeApi
         cluster.Get($"{Root}/shards", async _ => ApiJson.ToArray(await ShardsAsync(node)),
             async (responses, _) => ClusterViews.WithOwners(node, responses, await OwnersAsync(node, node)));
         OverviewApi.MapCluster(routes, node);
-        OverviewApi.MapNode(cluster, node, node, health);
+        OverviewApi.MapNode(cluster, node, node, node, health);
         PositionApi.Map(routes, cluster, node, node, Root);
         cluster.Get($"{Root}/marks", request => DedupOffsetsAsync(node, Limit(request)), (responses, request) =>
             ClusterMerge.First(ClusterMerge.List(responses, "shard", "topic", "partition"), Limit(request)));

@@ -72,6 +72,12 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
         meter = new LoadMeter(time);
     }
 
+    /// <summary>Raised after each heartbeat that the store has accepted.</summary>
+    public event Action? HeartbeatStored;
+
+    /// <summary>Raised on one node of the cluster for each process that has stopped sending heartbeats.</summary>
+    public event Action<NodeRow>? Vanished;
+
     /// <summary>The store, for reading events and shard owners. The node writes its own events through <see cref="Report"/>.</summary>
     public IClusterStore Store { get; }
 
@@ -273,6 +279,7 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
             await CheckDismissalAsync(fetched, cancellation).ConfigureAwait(false);
             await ReportVanishedAsync(fetched, cancellation).ConfigureAwait(false);
             await FlushAsync(cancellation).ConfigureAwait(false);
+            HeartbeatStored?.Invoke();
             return true;
         }
         catch (StoreUnavailableException failure)
@@ -367,6 +374,7 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
         foreach (var row in vanished)
         {
             loggedVanished.Add(row.Entry.Session);
+            Vanished?.Invoke(row);
             var last = events.LastOrDefault(stored => stored.Event.Node == row.Entry.Node
                 && stored.Event.Kind is "joined" or "vanished" or "left" or "down");
             if (last?.Event.Kind == "vanished") continue;

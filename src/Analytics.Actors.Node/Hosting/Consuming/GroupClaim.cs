@@ -51,6 +51,7 @@ internal sealed record GroupClaim(string Store, string Node, long AtMs, long Eve
     {
         var now = time.GetUtcNow().ToUnixTimeMilliseconds();
         var metadata = await lookup.OffsetMetadataAsync([.. topics.Select(topic => new Core.TopicPartition(topic, 0))]).ConfigureAwait(false);
-        return [.. metadata.Select(committed => committed.Note).Distinct().Select(Parse).OfType<GroupClaim>().Where(claim => !isOurs(claim.Store) && claim.IsFresh(now))];
+        return [.. metadata.Select(committed => committed.Note).Distinct().Select(Parse).OfType<GroupClaim>()
+            .Where(claim => !isOurs(claim.Store) && claim.IsFresh(now))];
     }
 }

@@ -147,6 +147,7 @@ internal sealed class NodeObserver : IDisposable
                     break;
                 case Uploaded uploaded:
                     Metrics.Uploaded(uploaded.Topic);
+                    calls = calls with { Uploads = calls.Uploads + 1 };
                     break;
                 case DeadLettered dead:
                     LastHour.DeadLettered(nowMs);
@@ -325,6 +326,8 @@ internal sealed class NodeObserver : IDisposable
         storeFailure = failure;
         if (failure is not null) AddProblem("store", "", $"Cannot take over shard {shard}: {failure}");
     }
+
+    public void NodeLost(string text) => AddProblem("node-lost", "", text);
 
     public void CommitsLost(string loss)
     {

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Modules;
 
 namespace Analytics.Actors.Node.Hosting.Diagnostics;
@@ -9,8 +10,22 @@ namespace Analytics.Actors.Node.Hosting.Diagnostics;
 /// <param name="WaitedMs">The total time from a complete input to its outcome.</param>
 /// <param name="LongestMs">The longest time from a complete input to its outcome.</param>
 internal readonly record struct ActivityBucket(
-    long StartMs, long Records, long Outcomes, long Results, long Errors, long DeadLetters, long WaitedMs, long LongestMs)
+    long StartMs, long Records, long Outcomes, long Results, long Errors, long DeadLetters, long WaitedMs, long LongestMs, long Uploads = 0)
 {
+    /// <summary>Returns the form of the API, which the store also holds.</summary>
+    public JsonObject ToJson() => new()
+    {
+        ["time"] = StartMs,
+        ["records"] = Records,
+        ["answers"] = Outcomes,
+        ["results"] = Results,
+        ["errors"] = Errors,
+        ["dead_letters"] = DeadLetters,
+        ["waited_ms"] = WaitedMs,
+        ["longest_ms"] = LongestMs,
+        ["uploads"] = Uploads,
+    };
+
     /// <summary>Returns these counters with one more call attempt.</summary>
     /// <param name="isFinal">False for an error that is retried.</param>
     public ActivityBucket WithCall(CallOutcomeKind outcome, bool isFinal, long waitedMs)
@@ -29,11 +44,11 @@ internal readonly record struct ActivityBucket(
 /// <summary>A time series of the node's activity in the last hour, in fixed buckets. This type is thread-safe.</summary>
 internal sealed class RecentActivity
 {
-    public const long StepMs = 15_000;
+    public const long StepMs = 15_000, KeptMs = 3_600_000;
     private const int MinuteSteps = 4;
     private const long SilenceMs = 180_000, PauseFactor = 3;
 
-    private readonly ActivityBucket[] steps = new ActivityBucket[240];
+    private readonly ActivityBucket[] steps = new ActivityBucket[KeptMs / StepMs];
     private readonly Lock gate = new();
     private long sinceMs;
 
@@ -49,14 +64,14 @@ internal sealed class RecentActivity
             ref var step = ref At(nowMs);
             step = new ActivityBucket(
                 step.StartMs, step.Records + more.Records, step.Outcomes + more.Outcomes, step.Results + more.Results, step.Errors + more.Errors,
-                step.DeadLetters + more.DeadLetters, step.WaitedMs + more.WaitedMs, Math.Max(step.LongestMs, more.LongestMs));
+                step.DeadLetters + more.DeadLetters, step.WaitedMs + more.WaitedMs, Math.Max(step.LongestMs, more.LongestMs), step.Uploads + more.Uploads);
         }
     }
 
     /// <summary>Returns the buckets that have activity, oldest first.</summary>
     public IReadOnlyList<ActivityBucket> Take(long nowMs)
     {
-        lock (gate) return [.. steps.Where(step => step.StartMs > nowMs - (steps.Length * StepMs)).OrderBy(step => step.StartMs)];
+        lock (gate) return [.. steps.Where(step => step.StartMs > nowMs - KeptMs).OrderBy(step => step.StartMs)];
     }
 
     /// <summary>

@@ -2,7 +2,7 @@ namespace Analytics.Actors.Node.Hosting.Diagnostics;
 
 /// <summary>A problem that is reported to operators.</summary>
 /// <param name="Kind">One of these fixed values: dead-letter, call-error, call-timeout, batch-timeout, batch-forgotten, record-missing, misplaced, outage,
-/// gap, partition-stopped, store, notice, warning, failure.</param>
+/// gap, partition-stopped, store, node-lost, notice, warning, failure.</param>
 /// <param name="Station">The affected station, or empty if there is none.</param>
 internal sealed record Problem(DateTimeOffset Time, string Kind, string Station, string Text);
 

@@ -15,13 +15,13 @@ export async function overview() {
     title: "Overview",
     content: [
       wrong(health),
-      h("div", { class: "tiles" }, tiles(health, status, sources, counters)),
+      h("div", { class: "tiles" }, tiles(health, status, sources, history)),
       history.length === 0 && h("p", { class: "card dim" }, "No records were received in the last hour."),
       h("div", { class: "charts four" }, lastHour(history, now)),
-      card("Modules", "totals since the nodes started", modulesTable(modules)),
-      card("Sources", "records read and consumer lag", sourcesTable(sources, counters.records_fetched, now)),
+      card("Modules", "totals of the running nodes since their start", modulesTable(modules)),
+      card("Sources", "records read by the running nodes, and consumer lag", sourcesTable(sources, counters.records_fetched, now)),
       card("Recent problems", null, table([["Time"], ["Kind"], ["Station"], ["Count", "n"], ["Message"]], alike(problems.problems).map(problem => [
-        [clock(Date.parse(problem.time)), "word"], [problem.kind, "word"], problem.station ? stationLink(problem.station) : "", problem.times > 1 ? `× ${count(problem.times)}` : "", [browserZone.inMessage(problem.text), "break"]]), "No problems since the nodes started.")),
+        [clock(Date.parse(problem.time)), "word"], [problem.kind, "word"], problem.station ? stationLink(problem.station) : "", problem.times > 1 ? `× ${count(problem.times)}` : "", [browserZone.inMessage(problem.text), "break"]]), "The running nodes have had no problems.")),
       card("Nodes", "the oldest node allocates the shards", nodesTable(nodes)),
       h("details", { class: "card" }, h("summary", null, h("h2", null, "Shards and batches")),
         h("div", { class: "shards" }, shards.map(shard)),
@@ -54,7 +54,7 @@ function alike(problems) {
   return [...found.values()].slice(0, 12);
 }
 
-function tiles(health, status, sources, counters) {
+function tiles(health, status, sources, history) {
   const lag = sum(sources, source => source.lag);
   const owed = status.map(line => line.owed).filter(Boolean);
   const oldest = Math.max(0, ...owed.map(calls => calls.oldest_seconds ?? 0));
@@ -64,7 +64,7 @@ function tiles(health, status, sources, counters) {
     tile("Lag (records)", count(lag), lag > 1000 ? "warn" : ""),
     tile("Pending calls", count(sum(owed, calls => calls.calls)), oldest >= 10 ? "warn" : ""),
     oldest >= 10 && tile("Oldest pending call", span(oldest), "warn"),
-    tile("Uploads", count(sum(Object.values(counters.uploads), value => value))),
+    tile("Uploads (last hour)", count(sum(history, step => step.uploads || 0))),
     tile("Stuck calls", count(health.stuck_calls.length), health.stuck_calls.length > 0 ? "bad" : ""),
   ];
 }
@@ -119,10 +119,11 @@ function sourcesTable(sources, fetched, now) {
     quiet.length > 0 && h("details", null, h("summary", null, `${plural(quiet.length, "topic")} without records`), h("p", { class: "break quiet" }, quiet.map(([name]) => name).join(", ")))];
 }
 
-const nodesTable = nodes => table([["Node"], ["State"], ["Membership"], ["Shards", "n"], ["Records/s", "n"], ["CPU", "n"], ["Memory", "n"], ["Last heartbeat"]], nodes.map(node => [
+const nodesTable = nodes => table([["Node"], ["State"], ["Membership"], ["Shards", "n"], ["Events/s", "n"], ["CPU", "n"], ["Memory", "n"], ["Last heartbeat"]], nodes.map(node => [
   [node.node, "break"], [node.state, ["vanished", "down"].includes(node.state) ? "bad" : ""],
   [[node.member ?? "–", node.oldest && "oldest", node.reachable === false && "unreachable"].filter(Boolean).join(", "), node.reachable === false ? "bad" : ""],
-  count(node.shards), number(node.records_per_second), `${Math.round(node.cpu * 100)} %`, `${count(node.memory_bytes / 1e6)} MB`, [`${span(node.age_seconds)} ago`, "word"]]), "No nodes are registered.");
+  count(node.shards), ...["vanished", "left", "down"].includes(node.state) ? ["–", "–", "–"] : [number(node.records_per_second), `${Math.round(node.cpu * 100)} %`, `${count(node.memory_bytes / 1e6)} MB`],
+  [`${span(node.age_seconds)} ago`, "word"]]), "No nodes are registered.");
 
 const shard = one => h("div", {
   class: `shard ${one.phase}`,

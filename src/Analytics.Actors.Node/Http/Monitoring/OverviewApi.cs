@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting;
@@ -19,23 +20,37 @@ internal static class OverviewApi
     public static void MapCluster(IEndpointRouteBuilder routes, IClusterAccess node)
     {
         // The store holds all nodes and all events, so these routes need not query the other nodes.
-        routes.MapGet("/api/v1/nodes", () => JsonResponses.Json(Nodes(Registrar(node).Rows, node.Members))).Needs(Right.Read);
+        routes.MapGet("/api/v1/nodes", async () => JsonResponses.Json(Nodes(await WithOwnedShardsAsync(Registrar(node)), node.Members))).Needs(Right.Read);
         routes.MapGet("/api/v1/events", async (HttpRequest request) => JsonResponses.Json(await EventsAsync(Registrar(node).Store, request))).Needs(Right.Read);
     }
 
-    public static void MapNode(ClusterRoutes cluster, INodeStatus node, IShardAccess shards, NodeHealth health)
+    public static void MapNode(ClusterRoutes cluster, INodeStatus node, IShardAccess shards, IClusterAccess access, NodeHealth health)
     {
         cluster.Get("/api/v1/status", async _ => await StatusAsync(shards, await health.DescribeAsync()), (responses, _) => ClusterMerge.Order(
             responses.Received.SelectMany(ClusterMerge.Take).Concat(responses.Silent.Select(row =>
                 ClusterMerge.Stale(new JsonObject { ["status"] = "unreachable", ["version"] = row.Entry.Version }, row.Entry.Node, row.AgeMs / 1000.0))),
             "node"));
-        cluster.Get("/api/v1/history", _ => Task.FromResult<JsonNode>(Activity(node)), (responses, _) => ClusterMerge.Activity(responses));
+        cluster.Get("/api/v1/history", _ => Task.FromResult<JsonNode>(Activity(node)), (responses, _) => ActivityAsync(access, responses));
         cluster.Get("/api/v1/log", request => Task.FromResult<JsonNode>(Log(node, request)), (responses, request) =>
             ClusterMerge.Last(ClusterMerge.List(responses, "number", "node"), JsonResponses.Limit(request, 200)));
     }
 
     private static ClusterRegistrar Registrar(IClusterAccess node) =>
         node.Cluster ?? throw RequestRefusedException.NodeIsStarting();
+
+    // A heartbeat still counts the shards that other nodes have taken since. The store has one owner for each shard.
+    private static async Task<IReadOnlyList<NodeRow>> WithOwnedShardsAsync(ClusterRegistrar registrar)
+    {
+        try
+        {
+            var owners = await registrar.Store.ReadOwnersAsync(CancellationToken.None).AsTask().WaitAsync(NodePeers.DefaultTimeout);
+            return [.. registrar.Rows.Select(row => row with { Entry = row.Entry with { Shards = owners.Count(shard => shard.Owner == row.Entry.Node) } })];
+        }
+        catch (Exception unavailable) when (unavailable is StoreUnavailableException or TimeoutException)
+        {
+            return [.. registrar.Rows.Select(row => row.IsGone ? row with { Entry = row.Entry with { Shards = 0 } } : row)];
+        }
+    }
 
     /// <summary>Returns the status of this node as an array with one element.</summary>
     public static async Task<JsonArray> StatusAsync(IShardAccess node, JsonObject health)
@@ -91,6 +106,7 @@ internal static class OverviewApi
     /// <param name="members">The cluster members as the queried node sees them.</param>
     public static JsonArray Nodes(IReadOnlyList<NodeRow> rows, IReadOnlyList<MemberView> members) =>
         new([.. rows.OrderBy(row => row.Entry.Node, StringComparer.Ordinal)
+            .Select(row => row.IsGone ? row with { Entry = row.Entry with { Load = default } } : row)
             .Select(row => Node(row, members.FirstOrDefault(member => member.Address == row.Entry.Member.Address)))]);
 
     public static string State(NodeRow row) => row.IsVanished ? "vanished" : row.Entry.State.ToString().ToLowerInvariant();
@@ -135,18 +151,16 @@ internal static class OverviewApi
     }
 
     /// <summary>Returns the time steps of the last hour that had activity, oldest first.</summary>
-    public static JsonArray Activity(INodeInfo node) => new([.. node.Observer.LastHour.Take(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()).Select(step =>
-        (JsonNode)new JsonObject
-        {
-            ["time"] = step.StartMs,
-            ["records"] = step.Records,
-            ["answers"] = step.Outcomes,
-            ["results"] = step.Results,
-            ["errors"] = step.Errors,
-            ["dead_letters"] = step.DeadLetters,
-            ["waited_ms"] = step.WaitedMs,
-            ["longest_ms"] = step.LongestMs,
-        })]);
+    public static JsonArray Activity(INodeInfo node) =>
+        new([.. node.Observer.LastHour.Take(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()).Select(step => step.ToJson())]);
+
+    // The store has the steps of the processes that have ended or do not respond.
+    private static async Task<JsonNode> ActivityAsync(IClusterAccess node, ClusterResponses responses)
+    {
+        var responding = node.Cluster?.Rows.Where(row => responses.Received.Skip(1).Any(response => response.Node == row.Entry.Node));
+        var stored = node.Activity is { } archive ? await archive.ReadAsync(responding!.Select(row => row.Entry.Session)) : [];
+        return ClusterMerge.Activity(responses.Received.SelectMany(ClusterMerge.Take).Concat(stored));
+    }
 
     /// <summary>Returns the log entries of this node, oldest first.</summary>
     public static JsonArray Log(INodeStatus node, HttpRequest request)

@@ -90,10 +90,10 @@ internal static class ClusterMerge
     }
 
     /// <summary>Sums the values of all nodes per time step. For the longest wait, it takes the maximum.</summary>
-    public static JsonArray Activity(ClusterResponses responses)
+    public static JsonArray Activity(IEnumerable<JsonObject> lines)
     {
         var steps = new SortedDictionary<decimal, JsonObject>();
-        foreach (var line in responses.Received.SelectMany(Take))
+        foreach (var line in lines)
         {
             line.Remove("node");
             var time = Number(line["time"]);

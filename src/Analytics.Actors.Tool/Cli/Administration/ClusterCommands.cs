@@ -70,7 +70,7 @@ internal sealed class ClusterCommands(CliContext context)
     {
         return Render(
             [
-                "node", "state", "address…", "?version…", "?roles…", ">shards", ">records/s", ">calls", ">cpu", ">memory", "?>config",
+                "node", "state", "address…", "?version…", "?roles…", ">shards", ">events/s", ">calls", ">cpu", ">memory", "?>config",
                 "?>up", "?>seen",
                 "member…",
             ],
@@ -78,8 +78,9 @@ internal sealed class ClusterCommands(CliContext context)
             [
                 Text(node!["node"]), Text(node["state"]), Text(node["address"]), Text(node["version"]),
                 string.Join('+', node["roles"]!.AsArray().Select(Text)),
-                .. IsGone(node) ? Enumerable.Repeat("-", 7) : [
-                    Text(node["shards"]), Count(node["records_per_second"]), Text(node["calls_running"]),
+                IsGone(node) && Number(node["shards"]) == 0 ? "-" : Text(node["shards"]),
+                .. IsGone(node) ? Enumerable.Repeat("-", 6) : [
+                    Count(node["records_per_second"]), Text(node["calls_running"]),
                     Number(node["cpu"]).ToString("0%", CultureInfo.InvariantCulture), Bytes(node["memory_bytes"]),
                     Text(node["configuration_version"]), Ago(node["started"], now)],
                 Span(Number(node["age_seconds"])) + " ago", Member(node),
@@ -93,7 +94,7 @@ internal sealed class ClusterCommands(CliContext context)
         }.Where(word => word.Length > 0));
 
         // The last values that such a node reported are obsolete.
-        static bool IsGone(JsonNode node) => Text(node["state"]) is "left" or "down";
+        static bool IsGone(JsonNode node) => Text(node["state"]) is "left" or "down" or "vanished";
     }
 
     private static bool IsUnreachable(JsonNode node) => node["reachable"]?.GetValueKind() == System.Text.Json.JsonValueKind.False;
