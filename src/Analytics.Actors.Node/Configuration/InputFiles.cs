@@ -38,10 +38,14 @@ internal static class InputFiles
 
     /// <summary>Returns the text of a pipeline file as a cluster stores it, with the entries of its lookup files. Never write it back to the file.</summary>
     /// <exception cref="BadArgumentsException">The pipeline file or a lookup file cannot be read.</exception>
-    public static string PipelineText(string file)
+    /// <param name="error">Receives the warnings about these files, which a node cannot find in the text.</param>
+    public static string PipelineText(string file, TextWriter? error = null)
     {
         List<ConfigurationProblem> problems = [];
-        return ConfigurationFile.EmbedFiles(Json(file), file, problems) ?? throw new BadArgumentsException(string.Join(Environment.NewLine, problems));
+        var notes = new ConfigurationProblems(file);
+        var text = ConfigurationFile.EmbedFiles(Json(file), file, problems, notes);
+        foreach (var warning in notes.Warnings) error?.WriteLine($"Warning: {warning}");
+        return text ?? throw new BadArgumentsException(string.Join(Environment.NewLine, problems));
     }
 
     /// <summary>Reads the text of a record file. An unreadable file ends the command with exit code 2.</summary>

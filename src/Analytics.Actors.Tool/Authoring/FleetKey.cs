@@ -3,6 +3,7 @@ using System.Text.Json;
 using Analytics.Actors.Core.Charging.Uptime;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Configuration.PipelineTables;
 using Analytics.Actors.Tool.RecordFiles;
 using Analytics.Actors.Tool.Reporting.Fleet;
 
@@ -14,7 +15,7 @@ internal static class FleetKey
     /// <exception cref="BadArgumentsException">The file is not a valid table of chargers.</exception>
     public static void Check(string path)
     {
-        if (!File.Exists(path)) throw new BadArgumentsException($"--sites {path}: The file does not exist.");
+        if (!File.Exists(FleetFiles.Split(path).File)) throw new BadArgumentsException($"--sites {path}: The file does not exist.");
         var reader = new FleetTableReader(LocalClock.Utc, default);
         reader.Read(FleetTables.None, FleetTableFile.Read(path, FleetSection.Chargers, new FileSettings()), null);
         if (reader.Problems.Count > 0) throw new BadArgumentsException(string.Join('\n', reader.Problems));

@@ -39,7 +39,7 @@ internal static class CommandRoot
     internal static async Task<int> RunAsync(
         string[] args, CliContext context, TextWriter output, TextWriter error, CancellationToken stop, WorkshopCommands? workshop = null)
     {
-        FleetFiles.ReadTable = (path, key) => FleetTableFile.Read(path, key, new FileSettings());
+        FleetFiles.ReadTable = (path, key, warnings) => FleetTableFile.Read(path, key, new FileSettings { Warnings = warnings });
         var root = Root(context, workshop);
         var parsed = root.Parse(args);
         // A command line that is being completed is unfinished, so its parse errors are ignored.

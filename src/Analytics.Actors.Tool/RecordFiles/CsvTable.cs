@@ -14,7 +14,7 @@ internal sealed class CsvTable : ITable
     private readonly char separator;
     private readonly int headerLine;
     private readonly string[] header;
-    private readonly bool isRegular;
+    private readonly bool isRegular, hasOptions;
     private bool hasWarned, hasWarnedOfUnnamed;
 
     /// <param name="isField">Returns true for a name that the pipeline reads. Such names identify the header.</param>
@@ -22,13 +22,14 @@ internal sealed class CsvTable : ITable
     {
         this.file = file;
         error = settings.Error;
+        hasOptions = settings.HasOptions;
         var beginning = file.Text(TextLimit.Row).FirstOrDefault() ?? "";
         var lines = beginning.Split('\n');
         var first = Array.FindIndex(lines, line => line.AsSpan().ContainsAnyExcept(CsvText.Blank));
         var declared = first < 0 ? null : CsvText.DeclaredSeparator(lines[first].TrimEnd('\r'));
         var splits = ((settings.Separator ?? declared)?.ToString() ?? Separators)
             .Select(candidate => new Split(candidate, Sample(beginning, lines, candidate, declared is null ? 1 : first + 2))).ToList();
-        if (splits[0].Rows.Count == 0) throw new BadArgumentsException($"{Name} is empty. A table needs a header with the names of the topic's fields.");
+        if (splits[0].Rows.Count == 0) throw new BadArgumentsException($"{Name} is empty. A table needs a header with the names of its columns.");
         splits.RemoveAll(split => split.Rows.Count == 0);
         var named = splits.Select(split => (Split: split, Header: TableHeader.MostNamed(split.Rows, isField)))
             .OrderByDescending(found => found.Header.Fields).ThenBy(found => found.Header.Row.Line).First();
@@ -57,7 +58,8 @@ internal sealed class CsvTable : ITable
             {
                 throw new BadArgumentsException($"{Name}:{line}: the row has {values.Length} values, but the header in line {headerLine} has {width}. "
                     + (values.Length < width ? "Complete the row or remove it." : "Put values that contain the separator in quotes.")
-                    + $" If the separator is not {(separator == '\t' ? "a tab" : $"\"{separator}\"")}, pass --separator.");
+                    + $" If the separator is not {(separator == '\t' ? "a tab" : $"\"{separator}\"")}, "
+                    + (hasOptions ? "pass --separator." : "save the file with commas."));
             }
 
             if (!hasWarnedOfUnnamed && !isMalformed && values.AsSpan(width).ContainsAnyExcept(""))

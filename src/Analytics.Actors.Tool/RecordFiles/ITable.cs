@@ -55,6 +55,12 @@ internal sealed record FileSettings
     /// <summary>The name of a workbook's sheet. If null, the largest sheet is read.</summary>
     public string? Sheet { get; init; }
 
+    /// <summary>Without <see cref="Sheet"/>, the only sheet whose name passes this test is read in place of the largest one.</summary>
+    public Func<string, bool> FitsSheet { get; init; } = _ => false;
+
+    /// <summary>False for a file to which the options of the command do not apply. Messages then advise none of them.</summary>
+    public bool HasOptions { get; init; } = true;
+
     /// <summary>
     /// True to sort JSON records by their timestamps, as logs and tables always are. Otherwise they keep the order of the file.
     /// </summary>

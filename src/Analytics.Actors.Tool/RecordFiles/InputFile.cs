@@ -34,6 +34,9 @@ internal sealed class InputFile : IDisposable
     /// <summary>The name for messages.</summary>
     public string Name => path == "-" ? "standard input" : path;
 
+    /// <inheritdoc cref="FileSettings.HasOptions"/>
+    public bool HasOptions { get; set; } = true;
+
     /// <summary>The bytes of the file, or of a folder's first Parquet file.</summary>
     public FileStream Content { get; }
 
@@ -182,7 +185,7 @@ internal sealed class InputFile : IDisposable
         }
         catch (NotReadableException wrong)
         {
-            throw new BadArgumentsException($"{Name} {wrong.Location}: {wrong.Advice(path, hasOption: true)}");
+            throw new BadArgumentsException($"{Name} {wrong.Location}: {wrong.Advice(path, HasOptions)}");
         }
         catch (InvalidDataException)
         {

@@ -25,11 +25,13 @@ internal sealed class StationSpellings
     private readonly HashSet<string> known = new(StringComparer.Ordinal);
     private readonly Dictionary<string, string> byPlainForm = new(StringComparer.Ordinal);
     private long count;
-    private string? example;
 
     /// <summary>The sentences of a warning, or null if no two ids are alike.</summary>
-    public string? Warning => example is null ? null : Invariant($"Stations whose id is another spelling of an earlier id: {count:N0}. {example} ")
+    public string? Warning => Example is null ? null : Invariant($"Stations whose id is another spelling of an earlier id: {count:N0}. {Example} ")
         + "They count as different stations. If they are one station, use one spelling.";
+
+    /// <summary>A sentence about the first two ids that are alike, or null.</summary>
+    public string? Example { get; private set; }
 
     /// <param name="place">Returns the place of the id, such as "in line 3".</param>
     public void Add(string station, Func<string> place)
@@ -40,7 +42,7 @@ internal sealed class StationSpellings
         count++;
         var earlier = byPlainForm[plain];
         var difference = earlier.Equals(station, StringComparison.OrdinalIgnoreCase) ? "letter case" : "spaces, accents, Unicode form or a final period";
-        example ??= $"\"{TableColumn.Shorten(station)}\" {place()} differs from \"{TableColumn.Shorten(earlier)}\" only in {difference}.";
+        Example ??= $"\"{TableColumn.Shorten(station)}\" {place()} differs from \"{TableColumn.Shorten(earlier)}\" only in {difference}.";
     }
 
     private static string PlainForm(string station)

@@ -7,6 +7,7 @@ using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tool.RecordFiles;
+using Analytics.Actors.Tool.Suggest;
 
 namespace Analytics.Actors.Tool.Reporting;
 
@@ -15,9 +16,12 @@ internal static partial class FileRecognition
 {
     public const int SampleSize = 2_000;
 
+    private const int LinesPerOffset = 97;
+
     private const string Expected =
         "Pass a log with OCPP-J frames such as [2,\"m1\",\"Heartbeat\",{}], a table with a column of frames, or OCPP messages as JSON records. "
-        + "For another format, pass --pipeline FILE with an OCPP view. For a table of sessions, pass --start, --end and --energy.";
+        + "For another format, pass --pipeline FILE with an OCPP view. For a table of sessions, pass --start, --end and --energy. "
+        + "For a history of statuses, pass --status and --status-map.";
 
     /// <summary>Returns null if the file has no OCPP messages.</summary>
     /// <exception cref="BadArgumentsException">The file is empty, cannot be read, or is an export that shows no figures.</exception>
@@ -41,7 +45,11 @@ internal static partial class FileRecognition
         if (views is not null)
         {
             views.Declared[0]["allowZeroId"] = true;
-            return views;
+            // Daylight saving time may begin or end after the sample.
+            if (views.Zone is not { Zone.IsFixed: true } || format is not (FileFormat.Json or FileFormat.Csv)) return views;
+            var lines = file.Lines().Where((_, index) => index % LinesPerOffset == 0).Select(line => Encoding.UTF8.GetString(line.Bytes));
+            return PipelineZone.OfOffsets(lines.Select(PipelineZone.WithPlusSigns)) is { } whole && (!whole.Zone.IsFixed || whole.HasOtherOffsets)
+                ? views with { Zone = whole } : views;
         }
 
         var refusal = file.IsPlainText() ? UnreadableExports.OfText(file) : null;

@@ -26,6 +26,12 @@ internal sealed record FleetReport(
 
     public UptimeRule Rule { get; init; } = UptimeRule.Nevi;
 
+    /// <summary>The excluded periods that overlap the report, by their start.</summary>
+    public IReadOnlyList<AppliedPeriod> Excluded { get; init; } = [];
+
+    /// <summary>True if the adjusted uptime of any gun differs from its uptime. Each figure must then say which of them it is.</summary>
+    public bool HasAdjustments => Guns.Any(gun => ReportFormat.IsAdjusted(gun.Totals));
+
     /// <summary>The value of <c>--target</c>, or null.</summary>
     public double? GivenTarget { get; init; }
 
@@ -108,6 +114,8 @@ internal sealed record GunReport(string Station, string? Gun, Totals Totals, Gun
 
     public IEnumerable<Outage> Outages => Timelines.SelectMany(timeline => timeline.Outages);
 
+    public long ExcludedMsOf(Outage outage) => Timelines.Sum(timeline => timeline.ExcludedMs.GetValueOrDefault(outage));
+
     /// <summary>Adds up the figures of one gun under several ids of its charger.</summary>
     public static GunReport Join(string currentId, IReadOnlyList<GunReport> parts)
     {
@@ -117,6 +125,24 @@ internal sealed record GunReport(string Station, string? Gun, Totals Totals, Gun
         totals.PortTime = parts.Aggregate(default(UptimeDurations), (sum, part) => sum.Plus(part.Totals.PortTime ?? default));
         return parts[0] with { Station = currentId, Totals = totals, Timeline = timelines.LastOrDefault(), Earlier = [.. timelines.SkipLast(1)] };
     }
+}
+
+/// <summary>An excluded period and its effect on a report.</summary>
+internal sealed class AppliedPeriod(Exclusion period)
+{
+    public Exclusion Period => period;
+
+    public long? UntilMs => period.Time.UntilMs == long.MaxValue ? null : period.Time.UntilMs;
+
+    /// <summary>The number of guns that the period applies to.</summary>
+    public int Guns { get; set; }
+
+    /// <summary>The downtime of these guns within the period. Overlapping periods each count it.</summary>
+    public long ExcludedMs { get; set; }
+
+    /// <summary>The filters of the period in words.</summary>
+    public string Scope => string.Join(", ", new[] { period.Site, period.Charger, period.Gun is null ? null : $"connector {period.Gun}" }
+        .OfType<string>().DefaultIfEmpty("all chargers"));
 }
 
 /// <param name="Count">How often a charger began to report the code.</param>

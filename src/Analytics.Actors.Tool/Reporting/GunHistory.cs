@@ -31,6 +31,9 @@ internal sealed class GunHistory(long observedFromMs, long untilMs, Totals total
 
     public IReadOnlyList<Outage> Outages => outages;
 
+    /// <summary>The part of each outage that does not lower the adjusted uptime because of an excluded period.</summary>
+    public Dictionary<Outage, long> ExcludedMs { get; } = [];
+
     public IReadOnlyList<(long StartMs, long EndMs)> Unknown => unknown;
 
     public Occupancy Occupancy { get; } = new(observedFromMs);

@@ -47,9 +47,17 @@ internal static class ReportFormat
 
     public static string Target(FleetReport report) => report.Target.ToString("0.###%", CultureInfo.InvariantCulture);
 
-    /// <summary>The difference between the two uptimes as they are shown, in percentage points.</summary>
-    public static string UptimeChange(ReportHalves halves) =>
-        FormattableString.Invariant($"{100 * (Uptime(halves.Second, 4) - Uptime(halves.First, 4)):+0.00;-0.00;0.00} points");
+    /// <summary>The difference between the two uptimes as they are shown, in percentage points. Null if one is unknown.</summary>
+    public static double? UptimeChange(ReportHalves halves, bool isAdjusted) =>
+        100 * (isAdjusted ? AdjustedUptime(halves.Second, 4) - AdjustedUptime(halves.First, 4) : Uptime(halves.Second, 4) - Uptime(halves.First, 4));
+
+    public static string Points(double? change) => change is null ? "-" : FormattableString.Invariant($"{change:+0.00;-0.00;0.00} points");
+
+    /// <summary>Returns the name of a figure that excluded periods and the rule do not affect. It says so if the report has adjusted figures.</summary>
+    public static string Unadjusted(this FleetReport report, string name) => report.HasAdjustments ? $"{name} (unadjusted)" : name;
+
+    /// <summary>Returns the name of a figure that follows the adjusted uptime.</summary>
+    public static string Adjusted(this FleetReport report, string name) => report.HasAdjustments ? $"{name} (adjusted)" : name;
 
     public static string Percent(double? share) => share?.ToString("0.0%", CultureInfo.InvariantCulture) ?? "-";
 
@@ -68,8 +76,15 @@ internal static class ReportFormat
     /// <summary>ISO 8601 in UTC, with milliseconds only if there are any.</summary>
     public static string Utc(long timeMs) => Local(timeMs, LocalClock.Utc, "yyyy-MM-dd'T'HH:mm:ss.FFF'Z'");
 
-    public static string Local(long timeMs, LocalClock zone, string format = "yyyy-MM-dd HH:mm") =>
-        zone.ToLocalTime(timeMs).ToString(format, CultureInfo.InvariantCulture);
+    /// <summary>A time in the hour that repeats at the end of daylight saving time has its UTC offset.</summary>
+    public static string Local(long timeMs, LocalClock zone)
+    {
+        var text = Local(timeMs, zone, "yyyy-MM-dd HH:mm");
+        var (firstMs, secondMs) = zone.ToUtcCandidates(zone.ToLocalMs(timeMs));
+        return firstMs == secondMs ? text : $"{text} {LocalClock.Of(TimeSpan.FromMilliseconds(zone.OffsetAt(timeMs))).Text}";
+    }
+
+    public static string Local(long timeMs, LocalClock zone, string format) => zone.ToLocalTime(timeMs).ToString(format, CultureInfo.InvariantCulture);
 
     public static string Period(FleetReport report) =>
         $"{Local(report.FromMs, report.Zone)} to {Local(report.ToMs, report.Zone)} ({report.Zone.Text})";

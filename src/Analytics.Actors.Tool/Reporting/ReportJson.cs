@@ -36,6 +36,7 @@ internal static class ReportJson
             report.Chargers.Where(charger => charger.Basis is not null).OrderBy(charger => charger.Station, StringComparer.Ordinal),
             charger => WriteCharger(json, charger, report.WarningsOf(charger)));
         WriteList("outages", report.Outages, entry => WriteOutage(json, entry.Gun, entry.Outage));
+        WriteList("excludedPeriods", report.Excluded, applied => WritePeriod(json, applied));
         WriteList("warnings", report.Warnings, json.WriteStringValue);
         json.WriteEndObject();
         Flush();
@@ -138,6 +139,23 @@ internal static class ReportJson
         json.WriteString("cause", outage.Causes.First());
         WriteTexts(json, "causes", outage.Causes);
         json.WriteErrorCodes(outage.ErrorCodes);
+        json.WriteNumber("excludedMinutes", (double)ReportFormat.Minutes(gun.ExcludedMsOf(outage)));
+        json.WriteEndObject();
+    }
+
+    private static void WritePeriod(Utf8JsonWriter json, AppliedPeriod applied)
+    {
+        var period = applied.Period;
+        json.WriteStartObject();
+        json.WriteString("from", ReportFormat.Utc(period.Time.FromMs));
+        json.WriteString("until", applied.UntilMs is { } untilMs ? ReportFormat.Utc(untilMs) : null);
+        json.WriteString("site", period.Site);
+        json.WriteString("charger", period.Charger);
+        json.WriteString("connector", period.Gun);
+        json.WriteString("reason", period.Reason);
+        json.WriteString("source", period.Place);
+        json.WriteNumber("guns", applied.Guns);
+        json.WriteNumber("excludedMinutes", (double)ReportFormat.Minutes(applied.ExcludedMs));
         json.WriteEndObject();
     }
 

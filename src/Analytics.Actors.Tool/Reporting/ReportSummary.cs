@@ -24,16 +24,16 @@ internal static class ReportSummary
             return;
         }
 
-        output.WriteLine($"Connectors below the target of {Target(report)}: "
+        output.WriteLine($"{report.Adjusted($"Connectors below the target of {Target(report)}")}: "
             + $"{Count(report.CountBelowTarget(report.Guns))} of {Count(report.RatedGunCount)}.");
         if (report.Halves() is { } halves)
         {
-            output.WriteLine($"From the first half to the second: uptime {PlainUptimeText(halves.First)} to {PlainUptimeText(halves.Second)}"
+            output.WriteLine($"From the first half to the second: uptime {UptimeText(halves.First)} to {UptimeText(halves.Second)}"
                 + (!report.HasActivity ? "."
                     : $", failed attempts {Percent(halves.First.FailedShare)} to {Percent(halves.Second.FailedShare)}."));
         }
 
-        string[] adjusted = report.Guns.Any(gun => IsAdjusted(gun.Totals)) ? [">ADJUSTED"] : [];
+        string[] adjusted = report.HasAdjustments ? [">ADJUSTED"] : [];
         WriteTable(report.GroupColumn?.ToUpperInvariant() ?? "", report.Groups.Select(group => (group.Label, group.Totals)), "worst groups");
         WriteTable("SITE", report.Sites.Select(site => (site.Label, site.Totals)), "worst sites");
         WriteTable("CHARGER", report.Chargers.Select(charger => (charger.Station, charger.Totals)), "worst chargers");
@@ -52,7 +52,14 @@ internal static class ReportSummary
         ]).ToList();
         if (longest.Count > 0)
             output.WriteLine(
-                $"\nLongest outages\n{Tables.Render(["CHARGER", "CONNECTOR", "START", ">DURATION", "ENDED", "CAUSE"], longest)}");
+                $"\n{report.Unadjusted("Longest outages")}\n{Tables.Render(["CHARGER", "CONNECTOR", "START", ">DURATION", "ENDED", "CAUSE"], longest)}");
+
+        WriteFirst(output, ["EXCLUDED FROM", "UNTIL", "APPLIES TO", ">DOWNTIME", "REASON"], "excluded periods with the most downtime",
+            report.Excluded.OrderByDescending(applied => applied.ExcludedMs).Select(applied => (string[])
+            [
+                Local(applied.Period.Time.FromMs, report.Zone), applied.UntilMs is { } untilMs ? Local(untilMs, report.Zone) : "-", applied.Scope,
+                Duration(applied.ExcludedMs), applied.Period.Reason ?? "-",
+            ]));
 
         List<string> lines = [];
         var failures = Totals.Failures.Where(failure => report.Fleet.CountOf(failure) > 0).OrderByDescending(report.Fleet.CountOf)
@@ -65,11 +72,13 @@ internal static class ReportSummary
         WriteWarnings(report, output);
 
         void WriteTable(string name, IEnumerable<(string Name, Totals Totals)> rows, string what) => WriteFirst(
-            output, [Tables.Visible(name).TrimStart('>'), ">UPTIME", .. adjusted, ">DOWNTIME", .. ActivityColumns(report)], what,
+            output,
+            [Tables.Visible(name).TrimStart('>'), ">UPTIME", .. adjusted, ">DOWNTIME", .. adjusted.Select(_ => ">EXCLUDED"), .. ActivityColumns(report)],
+            what,
             rows.Select(row => (string[])
             [
                 row.Name, PlainUptimeText(row.Totals), .. adjusted.Select(_ => AdjustedUptimeText(row.Totals)),
-                Duration(row.Totals.DownMs), .. ActivityCells(report, row.Totals),
+                Duration(row.Totals.DownMs), .. adjusted.Select(_ => Duration(row.Totals.Adjusted.ExcludedMs)), .. ActivityCells(report, row.Totals),
             ]));
     }
 

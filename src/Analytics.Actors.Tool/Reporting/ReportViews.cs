@@ -30,7 +30,7 @@ internal sealed record ReportViews(string Topic, IReadOnlyList<JsonObject> Decla
         [("power", ["maxPower", "lateness"]), ("sessions", []), ("errors", []), ("availability", ["offlineAfter"]), ("attempts", [])];
 
     /// <summary>The time zone that the pipeline or the sample gives, or null.</summary>
-    public PipelineZone? Zone { get; private init; }
+    public PipelineZone? Zone { get; init; }
 
     public IdCase IdCase { get; private init; }
 

@@ -18,6 +18,9 @@ internal sealed partial record PipelineZone(LocalClock Zone, string Origin, stri
         "Asia/Jerusalem",
     ];
 
+    /// <summary>True if the zone is a fixed offset, although some times have another local offset.</summary>
+    public bool HasOtherOffsets { get; private init; }
+
     public static PipelineZone? OfOffsets(RecordSample sample) =>
         OfOffsets(sample.Documents.Select(document => WithPlusSigns(document.GetRawText())));
 
@@ -25,13 +28,14 @@ internal sealed partial record PipelineZone(LocalClock Zone, string Origin, stri
     /// Returns null if no time has a local offset. Producers everywhere use UTC, so UTC does not show where the stations are.
     /// </summary>
     /// <param name="texts">Texts that contain times.</param>
-    public static PipelineZone? OfOffsets(IEnumerable<string> texts)
+    public static PipelineZone? OfOffsets(IEnumerable<string> texts) => OfOffsets(texts.SelectMany(OffsetsIn).ToList());
+
+    /// <summary>Returns the times in a text that have an offset.</summary>
+    public static IEnumerable<(long UtcMs, long OffsetMs)> OffsetsIn(string text)
     {
-        List<(long UtcMs, long OffsetMs)> times = [];
-        foreach (var found in texts.SelectMany(text => TimeWithOffset().Matches(text)))
+        for (var found = TimeWithOffset().Match(text); found.Success; found = found.NextMatch())
             if (TimeParts.Read(found.ValueSpan, out var offsetMs) is { } time && Math.Abs(offsetMs) <= 14 * Milliseconds.HourMs)
-                times.Add((time.Ms, offsetMs));
-        return OfOffsets(times);
+                yield return (time.Ms, offsetMs);
     }
 
     /// <summary>Returns the local zone that the times of logs show, or null.</summary>
@@ -41,7 +45,7 @@ internal sealed partial record PipelineZone(LocalClock Zone, string Origin, stri
             ? new PipelineZone(local.Zone, "the zone of the log")
             : OfOffsets(logs.SelectMany(log => log.Offsets).ToList());
 
-    private static PipelineZone? OfOffsets(List<(long UtcMs, long OffsetMs)> times)
+    public static PipelineZone? OfOffsets(List<(long UtcMs, long OffsetMs)> times)
     {
         var offsets = times.CountBy(time => time.OffsetMs).ToList();
         var seasonal = offsets.Count != 2
@@ -52,11 +56,11 @@ internal sealed partial record PipelineZone(LocalClock Zone, string Origin, stri
         offsets.RemoveAll(offset => offset.Key == 0);
         return offsets.Count == 0 ? null : new PipelineZone(
             LocalClock.Of(TimeSpan.FromMilliseconds(offsets.MaxBy(offset => offset.Value).Key)),
-            "the most frequent local offset of the times in the records");
+            "the most frequent local offset of the times in the records") { HasOtherOffsets = offsets.Count > 1 };
     }
 
     // The JSON serializer of .NET escapes the plus sign.
-    private static string WithPlusSigns(string json) => json.Replace(@"\u002B", "+", StringComparison.OrdinalIgnoreCase);
+    public static string WithPlusSigns(string json) => json.Replace(@"\u002B", "+", StringComparison.OrdinalIgnoreCase);
 
     [GeneratedRegex("(?:[0-9]{4}[-/][0-9]{2}[-/][0-9]{2}[T ]|(?:[A-Z][a-z]{2} [0-9]{2}|[0-9]{1,2} [A-Z][a-z]{2}) [0-9]{4} )"
         + @"[0-9]{2}:[0-9]{2}(?::[0-9]{2}(?:\.[0-9]{1,9})?)? ?(?:GMT)?[+-][0-9]{2}(?::?[0-9]{2})?(?![0-9:])")]

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Analytics.Actors.Core.Literals;
 
 namespace Analytics.Actors.Core.Charging.Uptime;
 
@@ -16,8 +17,8 @@ internal sealed class Exclusions
         ["yyyy-MM-dd'T'HH:mm:ss.FFFFFFFzzz", "yyyy-MM-dd'T'HH:mm:ss.FFFFFFF'Z'", "yyyy-MM-dd'T'HH:mmzzz", "yyyy-MM-dd'T'HH:mm'Z'"];
 
     private readonly ChargerTable chargers;
-    private readonly List<Period> periods;
-    private readonly ILookup<string?, Period> byCharger, bySite;
+    private readonly List<Exclusion> periods;
+    private readonly ILookup<string?, Exclusion> byCharger, bySite;
 
     public Exclusions(IReadOnlyList<ExcludedSetting?> settings, FleetTables tables, ChargerTable chargers)
     {
@@ -25,14 +26,15 @@ internal sealed class Exclusions
         periods =
         [
             .. settings.Select(Parse),
-            .. tables.Excluded.Select(row => new Period(
-                $"{tables.ExcludedFile}:{row.Line}", new UtcRange(row.FromMs, row.UntilMs ?? long.MaxValue), row.Site, row.Charger, row.Connector)),
+            .. tables.Excluded.Select(row => new Exclusion(
+                $"{tables.ExcludedFile}:{row.Line}", new UtcRange(row.FromMs, row.UntilMs ?? long.MaxValue), row.Site, row.Charger, row.Connector,
+                row.Reason)),
         ];
         byCharger = periods.Where(period => period.Charger is not null).ToLookup(period => (string?)chargers.CurrentIdOf(period.Charger!));
         bySite = periods.Where(period => period.Charger is null).ToLookup(period => period.Site is null ? null : chargers.CurrentIdOf(period.Site));
     }
 
-    public int Count => periods.Count;
+    public IReadOnlyList<Exclusion> All => periods;
 
     /// <summary>Returns the periods that apply to a connector. They can overlap.</summary>
     public IEnumerable<UtcRange> Of(GunPlace gun) => Matching(gun).Select(period => period.Time);
@@ -41,13 +43,14 @@ internal sealed class Exclusions
     public IEnumerable<string> Unmatched(IEnumerable<GunPlace> guns, UtcRange time) =>
         periods.Where(period => period.Time.Overlaps(time)).Except(guns.SelectMany(Matching)).Select(period => period.Place);
 
-    private static bool HasConnector(Period period, GunPlace gun)
+    private static bool HasConnector(Exclusion period, GunPlace gun)
     {
         if (period.Gun is null || period.Gun == $"{gun.Charger}/{gun.Connector}") return true;
-        return period.Gun == (period is { IsSetting: true, Charger: null } ? gun.Name : gun.Connector);
+        var name = period is { IsSetting: true, Charger: null } ? gun.Name : gun.Connector;
+        return Numbering.KeyOf(period.Gun) == Numbering.KeyOf(name);
     }
 
-    private static Period Parse(ExcludedSetting? period, int index)
+    private static Exclusion Parse(ExcludedSetting? period, int index)
     {
         var place = FormattableString.Invariant($"settings.excluded[{index}]");
         if (period is null) throw new ArgumentException($"{place}: must be an object with \"from\" and \"to\"");
@@ -56,7 +59,7 @@ internal sealed class Exclusions
         if (toMs <= fromMs) throw new ArgumentException($"{place}.to: must be after \"from\" ({period.From}), but is {period.To}");
         if (period is { Gun: { } gun, Station: null, Charger: null } && !gun.Contains('/', StringComparison.Ordinal))
             throw new ArgumentException($"{place}.gun: \"{gun}\" would match a connector of every charger. Add \"charger\" or \"station\"");
-        return new Period(place, new UtcRange(fromMs, toMs), period.Station, period.Charger, period.Gun) { IsSetting = true };
+        return new Exclusion(place, new UtcRange(fromMs, toMs), period.Station, period.Charger, period.Gun) { IsSetting = true };
     }
 
     private static long ParseTime(string text, string place) =>
@@ -64,7 +67,7 @@ internal sealed class Exclusions
             ? time.ToUnixTimeMilliseconds()
             : throw new ArgumentException($"{place}: must be a time with a UTC offset, such as \"2025-11-04T08:00:00+01:00\", but is \"{text}\"");
 
-    private IEnumerable<Period> Matching(GunPlace gun)
+    public IEnumerable<Exclusion> Matching(GunPlace gun)
     {
         if (periods.Count == 0) return [];
         var places = chargers.PlacesOf(gun);
@@ -72,11 +75,12 @@ internal sealed class Exclusions
             .Where(period => period.Site is null || places.Contains(chargers.CurrentIdOf(period.Site)));
         return ofCharger.Concat(places.Append(null).SelectMany(place => bySite[place])).Where(period => HasConnector(period, gun));
     }
+}
 
-    /// <param name="Place">The setting, or the file and the line.</param>
-    /// <param name="Site">A site of the table, or a station.</param>
-    private sealed record Period(string Place, UtcRange Time, string? Site, string? Charger, string? Gun)
-    {
-        public bool IsSetting { get; init; }
-    }
+/// <summary>A row of the table of excluded periods, or an entry of the setting.</summary>
+/// <param name="Place">The setting, or the file and the line.</param>
+/// <param name="Site">A site of the table, or a station.</param>
+internal sealed record Exclusion(string Place, UtcRange Time, string? Site, string? Charger, string? Gun, string? Reason = null)
+{
+    public bool IsSetting { get; init; }
 }

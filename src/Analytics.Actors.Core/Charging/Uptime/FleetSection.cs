@@ -21,6 +21,8 @@ internal static class FleetSection
         var problemCount = reader.Problems.Count;
         tables = reader.Read(tables, null, TableOf(section, Excluded));
         foreach (var (index, problem) in reader.Problems.Index()) section.ReportMissing(index < problemCount ? Chargers : Excluded, problem);
+        foreach (var warning in tables.ChargersWarnings) section.Find(Chargers)?.Warn(warning);
+        foreach (var warning in tables.ExcludedWarnings) section.Find(Excluded)?.Warn(warning);
         section.Close();
         return tables.ToJson();
     }

@@ -12,8 +12,8 @@ namespace Analytics.Actors.Core.Charging.Uptime;
 internal sealed class FleetTableReader(LocalClock clock, IdCase idCase)
 {
     public const string Charger = "charger", Site = "site", From = "from", Until = "until", Replaces = "replaces", Connector = "connector";
+    public const string Reason = "reason";
 
-    private const string Reason = "reason";
     private const int ProblemsMax = 20, FormerIdsMax = 100;
 
     private static readonly string[] ChargerColumns = [Charger, Site, From, Until, Replaces];
@@ -29,12 +29,14 @@ internal sealed class FleetTableReader(LocalClock clock, IdCase idCase)
         {
             List<string> labels = [.. chargers.Columns.Where(name => name.Length > 0).Except(ChargerColumns, StringComparer.OrdinalIgnoreCase)];
             known = known with { Chargers = ReadChargers(chargers, labels), ChargersFile = chargers.Name, LabelColumns = labels };
+            known = known with { ChargersWarnings = [.. FleetTableWarnings.OfLabels(chargers, labels)] };
         }
 
         if (excluded is not null && Require(excluded, From))
         {
             CheckExcludedColumns(excluded);
             known = known with { Excluded = [.. excluded.Rows.Select(row => ReadExcluded(excluded, row))], ExcludedFile = excluded.Name };
+            known = known with { ExcludedWarnings = [.. FleetTableWarnings.OfPeriods(excluded, ExcludedColumns, clock)] };
         }
 
         return known;
@@ -116,7 +118,8 @@ internal sealed class FleetTableReader(LocalClock clock, IdCase idCase)
     {
         var (fromMs, untilMs) = ReadTimes(table, row);
         var read = new ExcludedRow(
-            row.Line, fromMs ?? 0, untilMs, table.Cell(row, Site), IdOf(table.Cell(row, Charger)), table.Cell(row, Connector));
+            row.Line, fromMs ?? 0, untilMs, table.Cell(row, Site), IdOf(table.Cell(row, Charger)), table.Cell(row, Connector),
+            table.Cell(row, Reason));
         if (table.Cell(row, From) is null) Report(table, row.Line, $"The period has no start. Fill in \"{From}\".");
         if (read is { Connector: not null, Charger: null, Site: null })
             Report(table, row.Line, $"The connector \"{read.Connector}\" would match a connector of every charger. Fill in \"{Charger}\".");

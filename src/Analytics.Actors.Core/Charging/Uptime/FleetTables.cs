@@ -19,6 +19,12 @@ internal sealed record FleetTables(IReadOnlyList<ChargerRow> Chargers, IReadOnly
     /// <summary>The further columns of the table of chargers.</summary>
     public IReadOnlyList<string> LabelColumns { get; init; } = [];
 
+    /// <summary>Complete warnings, each of which begins with its kind.</summary>
+    public IReadOnlyList<string> ChargersWarnings { get; init; } = [];
+
+    /// <inheritdoc cref="ChargersWarnings"/>
+    public IReadOnlyList<string> ExcludedWarnings { get; init; } = [];
+
     public static FleetTables Parse(string? json) => json is null ? None : JsonSerializer.Deserialize<FleetTables>(json, Form)!;
 
     public string ToJson() => JsonSerializer.Serialize(this, Form);
@@ -28,4 +34,4 @@ internal sealed record FleetTables(IReadOnlyList<ChargerRow> Chargers, IReadOnly
 internal sealed record ChargerRow(
     long Line, string Charger, string? Site, long? FromMs, long? UntilMs, string? Replaces, IReadOnlyList<string> Labels);
 
-internal sealed record ExcludedRow(long Line, long FromMs, long? UntilMs, string? Site, string? Charger, string? Connector);
+internal sealed record ExcludedRow(long Line, long FromMs, long? UntilMs, string? Site, string? Charger, string? Connector, string? Reason = null);

@@ -17,9 +17,9 @@ internal static class FleetFiles
 
     /// <summary>
     /// Reads the file of a key of the section, or throws a <see cref="BadArgumentsException"/>. The program replaces it with its table
-    /// reader, whose libraries an embedded node does not have.
+    /// reader, whose libraries an embedded node does not have. The list receives warnings.
     /// </summary>
-    public static Func<string, string, TextTable> ReadTable { get; set; } = (path, _) => ReadCsv(path);
+    public static Func<string, string, List<string>, TextTable> ReadTable { get; set; } = (path, _, _) => ReadCsv(path);
 
     /// <summary>Returns the text with the cells, or null after it has reported a problem.</summary>
     /// <param name="pipelineFile">The path that the paths of the tables are relative to.</param>
@@ -31,6 +31,7 @@ internal static class FleetFiles
         var result = new StringBuilder();
         var copied = 0;
         var addedBytes = 0;
+        string? previous = null;
         foreach (var (key, file, end) in references)
         {
             var place = ConfigurationProblems.Join(FleetSection.Key, key);
@@ -41,7 +42,13 @@ internal static class FleetFiles
                 continue;
             }
 
-            if (RowsOf(PathOf(file, pipelineFile), key, problem => ofPipeline.Add(place, file, problem)) is not { } rows) continue;
+            List<string> doubts = [];
+            var table = TableOf(PathOf(file, pipelineFile), key, doubts, problem => ofPipeline.Add(place, file, problem));
+            foreach (var doubt in doubts) warnings?.Warn(place, file, doubt);
+            if (table is null) continue;
+            if (table.Name == previous) ofPipeline.Add(place, file, SameTable(table.Name));
+            previous = table.Name;
+            var rows = table.ToJson();
             if ((addedBytes += rows.Length) > BytesMax)
                 ofPipeline.Add(place, file, FormattableString.Invariant(
                     $"exceeds the limit of {BytesMax:#,0} bytes for both tables. Remove unused columns or old rows"));
@@ -55,7 +62,14 @@ internal static class FleetFiles
 
     /// <summary>Returns the paths of the tables that a pipeline's text refers to.</summary>
     public static IEnumerable<string> PathsIn(string text, string pipelineFile) =>
-        FindReferences(Encoding.UTF8.GetBytes(text)).References.Select(reference => PathOf(reference.File, pipelineFile));
+        FindReferences(Encoding.UTF8.GetBytes(text)).References.Select(reference => Split(PathOf(reference.File, pipelineFile)).File);
+
+    /// <summary>Splits a path such as <c>fleet.xlsx#Excluded</c> into the file and the sheet. The name of an existing file may contain the sign.</summary>
+    public static (string File, string? Sheet) Split(string path) =>
+        !File.Exists(path) && path.LastIndexOf('#') is > 0 and var sign ? (path[..sign], path[(sign + 1)..]) : (path, null);
+
+    public static string SameTable(string name) =>
+        $"{name} cannot be both the table of chargers and the table of excluded periods. Name the sheet of each table, as in fleet.xlsx#Excluded";
 
     public static TextTable ReadCsv(string path)
     {
@@ -77,11 +91,11 @@ internal static class FleetFiles
 
     private static string PathOf(string file, string pipelineFile) => Path.Combine(Path.GetDirectoryName(pipelineFile) ?? "", file);
 
-    private static string? RowsOf(string path, string key, Action<string> report)
+    private static TextTable? TableOf(string path, string key, List<string> warnings, Action<string> report)
     {
         try
         {
-            if (File.Exists(path)) return ReadTable(path, key).ToJson();
+            if (File.Exists(Split(path).File)) return ReadTable(path, key, warnings);
             report($"must be the path of a table, relative to the pipeline file, but {path} was not found");
         }
         catch (BadArgumentsException invalid)

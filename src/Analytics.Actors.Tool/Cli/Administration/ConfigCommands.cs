@@ -28,7 +28,7 @@ internal sealed class ConfigCommands(CliContext context)
         var view = new ApiView(context, command, isWatched: false, ApiView.LoadTimeout);
         command.SetAction((parse, cancellation) =>
         {
-            var text = InputFiles.PipelineText(parse.GetValue(file)!);
+            var text = InputFiles.PipelineText(parse.GetValue(file)!, parse.InvocationConfiguration.Error);
             return view.ShowAsync(
                 parse, (node, stop) => node.PostAsync($"{Root}/plan", new JsonObject { ["text"] = text }, stop), Describe, cancellation,
                 ExitCodeOf);
@@ -60,7 +60,7 @@ internal sealed class ConfigCommands(CliContext context)
         var view = new ApiView(context, command, isWatched: false, ApiView.LoadTimeout);
         command.SetAction((parse, cancellation) =>
         {
-            var text = InputFiles.PipelineText(parse.GetValue(file)!);
+            var text = InputFiles.PipelineText(parse.GetValue(file)!, parse.InvocationConfiguration.Error);
             var body = new JsonObject { ["text"] = text, ["by"] = parse.GetValue(by), ["comment"] = parse.GetValue(comment) };
             if (parse.GetValue(expect) is { } version) body["expected"] = version;
             var limit = TimeSpan.FromSeconds(parse.GetValue(wait));

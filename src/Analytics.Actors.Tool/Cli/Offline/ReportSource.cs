@@ -159,7 +159,7 @@ internal sealed class ReportSource
         var configured = views.Pipeline(zone.Zone, OfflineAfterMs(parse));
         var past = new PastRecords(configured, new CodeOptions(), input.Lines) { File = input.Name, IsFromFiles = true, Progress = input.Progress };
         Describe(request, views, zone, configured);
-        var fleet = request.Fleet(views, zone.Zone);
+        var fleet = request.Fleet(views, zone);
         var reportInput = new ReportInput(input.Name ?? "The input", past, zone.Zone, range.SinceMs, warnings)
         {
             UntilMs = range.UntilMs, Lookup = fleet.Lookup, Chargers = fleet.Chargers,
@@ -173,11 +173,14 @@ internal sealed class ReportSource
     private FleetReport ReadStatuses(Request request, StatusLayout layout, InputFile first, FileSettings settings, string[] others)
     {
         var views = NamesPipeline(request.Parse) ? ReportViews.Of(kafka.LocalFiles(request.Parse).Pipeline, null) : null;
-        var zone = ZoneOf(request.Parse, views?.Zone ?? layout.Zone);
+        var warnings = new DataWarnings();
+        using var rows = new StatusRows(layout, settings, warnings);
+        rows.Add(first, others);
+        var zone = ZoneOf(request.Parse, views?.Zone ?? layout.Zone ?? rows.Zone);
         var range = RangeOf(request.Parse, zone.Zone, NowMs);
-        var fleet = request.Fleet(views, zone.Zone);
-        var report = new StatusReport(layout, zone.Zone, range.SinceMs, range.UntilMs, fleet.Chargers)
-            .Read(first, others, settings, NowMs, request.Notes);
+        var fleet = request.Fleet(views, zone);
+        var report = new StatusReport(layout, zone.Zone, range.SinceMs, range.UntilMs, fleet.Chargers, warnings)
+            .Read(rows, settings, NowMs, request.Notes);
         request.Notes.Add(ZoneNote(zone));
         return Complete(request, report, fleet);
     }
@@ -200,7 +203,7 @@ internal sealed class ReportSource
         var costs = SessionCosts.Find(found.Layout, parse.GetValue(cost));
         request.Notes.Add($"  --cost     {costs?.Column.Label ?? SessionChoices.None}");
         request.Notes.Add(ZoneNote(zone));
-        var fleet = request.Fleet(null, zone.Zone);
+        var fleet = request.Fleet(null, zone);
         var report = new SessionReport(found.Layout, zone.Zone, found.Layout.NamedZone?.Zone ?? zone.Zone, costs);
         report.Add(rows, settings.Cancellation);
         foreach (var path in others)
@@ -230,7 +233,7 @@ internal sealed class ReportSource
         var source = new KafkaRecordSource(target, nowMs, error);
         var (past, keptFromMs) = await source.OpenTopicAsync(configured, views.Topic, range.UntilMs + ReportCollector.LookAheadMs, cancellation)
             .ConfigureAwait(false);
-        var fleet = request.Fleet(views, zone.Zone);
+        var fleet = request.Fleet(views, zone);
         if (fleet.Lookup is { } lookup)
         {
             foreach (var line in await source.ReadEntriesAsync(lookup.Pipeline, lookup.Topic, cancellation).ConfigureAwait(false))
@@ -306,11 +309,11 @@ internal sealed class ReportSource
         $"The pipeline has no OCPP view{(topic is null ? "" : $" of {topic}")}. Remove --pipeline and --config to detect the format, or declare a view.");
 
     private sealed record Request(
-        ParseResult Parse, ReportCsv? Tables, List<string> Notes, Func<ReportViews?, LocalClock, ReportFleet> FleetOf,
+        ParseResult Parse, ReportCsv? Tables, List<string> Notes, Func<ReportViews?, PipelineZone, ReportFleet> FleetOf,
         CancellationToken Cancellation)
     {
         /// <param name="views">Null for a table of sessions.</param>
-        public ReportFleet Fleet(ReportViews? views, LocalClock zone)
+        public ReportFleet Fleet(ReportViews? views, PipelineZone zone)
         {
             var fleet = FleetOf(views, zone);
             Tables?.CurrentIdOf = fleet.Chargers.CurrentIdOf;

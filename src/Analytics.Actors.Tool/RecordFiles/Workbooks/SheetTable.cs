@@ -30,6 +30,7 @@ internal sealed partial class SheetTable : ITable
         Name = file.Name;
         this.settings = settings;
         survey = Guarded(() => Choose(ReadSheets(file.Decompressed())));
+        if (!settings.HasOptions) Name = $"{Name}#{survey.Sheet.Name}";
         var sample = MergedCells.Fill(SheetRows(), survey.Merged, _ => false).Take(TableHeader.SampleRows).ToList();
         positions = sample.SelectMany(row => row.Cells).Select(cell => cell.Column).Distinct().Order().Index()
             .ToDictionary(column => column.Item, column => column.Index);
@@ -40,7 +41,7 @@ internal sealed partial class SheetTable : ITable
         Columns = [.. header.Values.Select(name => (TableHeader.OneLine(name), CellType.Unknown))];
         energyColumns = [.. positions.Keys.Where(column => EnergyName().IsMatch(TopicFields.Simplify(NameOf(column))))];
         WarnOfFormulas();
-        if (rows.Count == 0) throw new BadArgumentsException($"{Name}: the sheet is empty. A table needs a header with the names of the topic's fields.");
+        if (rows.Count == 0) throw new BadArgumentsException($"{Name}: the sheet is empty. A table needs a header with the names of its columns.");
         if (survey.Rows * Columns.Count > WorkbookLimits.CellsMax)
             throw WorkbookLimits.Exceeded(Name, $"{survey.Rows:N0} rows of {Columns.Count:N0} columns exceed the limit of {WorkbookLimits.CellsMax:N0} cells");
     }
@@ -75,16 +76,18 @@ internal sealed partial class SheetTable : ITable
         if (settings.Sheet is { } wanted)
         {
             return new SheetSurvey(Name, sheets.Find(other => other.Name.Equals(wanted, StringComparison.OrdinalIgnoreCase))
-                ?? throw new BadArgumentsException($"--sheet {wanted}: {Name} has no such sheet. Its sheets are {Names(sheets)}."));
+                ?? throw new BadArgumentsException((settings.HasOptions ? $"--sheet {wanted}: {Name} has no such sheet." : $"{Name} has no sheet \"{wanted}\".")
+                    + $" Its sheets are {Names(sheets)}."));
         }
 
         var surveys = sheets.ConvertAll(sheet => new SheetSurvey(Name, sheet));
         var filled = surveys.Where(other => other.Rows > 0).OrderByDescending(other => other.Sheet.IsVisible).ThenByDescending(other => other.FilledRows)
             .ToList();
+        if (filled.FindAll(other => other.Sheet.IsVisible && settings.FitsSheet(other.Sheet.Name)) is [var fitting]) return fitting;
         if (filled.Count > 1)
         {
-            settings.Error.WriteLine($"{Name}: only the largest sheet is read, {Names([filled[0].Sheet])}. "
-                + $"To read one of the others, pass --sheet: {Names(filled.Skip(1).Select(other => other.Sheet))}.");
+            settings.Warn("other-sheets", $"{Name}: only the largest sheet is read, {Names([filled[0].Sheet])}. To read one of the others, "
+                + $"{(settings.HasOptions ? "pass --sheet" : "append # and its name to the path")}: {Names(filled.Skip(1).Select(other => other.Sheet))}.");
         }
 
         return filled.FirstOrDefault(surveys[0]);

@@ -1,117 +1,139 @@
+using System.Text.RegularExpressions;
 using Analytics.Actors.Core.Charging.Uptime;
 using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Core.Literals;
+using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Configuration.PipelineTables;
 using Analytics.Actors.Node.Texts;
 using Analytics.Actors.Tool.RecordFiles;
-using Analytics.Actors.Tool.Suggest.Sessions;
 using static System.FormattableString;
 using static Analytics.Actors.Core.Charging.Uptime.FleetTableReader;
+using static Analytics.Actors.Tool.Reporting.Fleet.FleetColumns;
 
 namespace Analytics.Actors.Tool.Reporting.Fleet;
 
-/// <summary>Reads the table of chargers or of excluded periods, and gives its columns and times their standard form.</summary>
-internal static class FleetTableFile
+/// <summary>Reads the table of chargers or of excluded periods, and gives its columns and cells their standard form.</summary>
+internal sealed partial class FleetTableFile
 {
-    private const string Advice = "Name the columns \"charger\" and \"site\" in the first row.";
+    private readonly string name;
+    private readonly List<string> names;
+    private readonly List<(long Line, string[] Cells)> rows = [];
 
-    private static readonly (string Alias, string Name)[] TimeAliases = [("start", From), ("to", Until), ("end", Until)];
-    private static readonly (string Alias, string Name)[] FilterAliases = [("station", Site), ("gun", Connector)];
+    private FleetTableFile(ITable table, CancellationToken cancellation)
+    {
+        name = table.Name;
+        names = [.. table.Columns.Select(column => column.Name.Trim())];
+        foreach (var (line, cells) in table.Rows())
+        {
+            cancellation.ThrowIfCancellationRequested();
+            var values = Array.ConvertAll(cells, cell => CsvText.WithoutFormula(cell).Trim());
+            if (Array.Exists(values, value => value.Length > 0)) rows.Add((line, values));
+        }
+    }
 
+    /// <param name="path">The file, optionally followed by <c>#</c> and the name of a sheet.</param>
     /// <param name="key">The table's key in the section <c>fleet</c>.</param>
     /// <exception cref="BadArgumentsException">The file is not such a table.</exception>
     public static TextTable Read(string path, string key, FileSettings settings)
     {
-        using var file = InputFile.Open(path, null);
+        var (filePath, sheet) = FleetFiles.Split(path);
+        var hasPeriods = key == FleetSection.Excluded;
+        using var file = InputFile.Open(filePath, null);
+        file.HasOptions = false;
         // A table with a single entry has too few rows to be recognized as CSV.
         var format = file.Format() is (FileFormat.Parquet or FileFormat.Workbook) and var binary ? binary : FileFormat.Csv;
-        var table = file.Table(format, name => name.ToLowerInvariant() is Charger or Site or From or Until or Replaces, settings);
-        List<string> names = [.. table.Columns.Select(column => column.Name.Trim())];
-        Rename(names, TimeAliases);
-        if (key == FleetSection.Chargers) NameChargerColumns(table.Name, names);
-        else Rename(names, FilterAliases);
-
-        List<(long Line, string[] Cells)> rows = [];
-        foreach (var (line, cells) in table.Rows())
+        if (sheet is not null && format != FileFormat.Workbook)
+            throw new BadArgumentsException($"{filePath} is not an Excel workbook, so it has no sheet. Remove \"#{sheet}\".");
+        var reading = settings with
         {
-            settings.Cancellation.ThrowIfCancellationRequested();
-            var values = Array.ConvertAll(cells, cell => CsvText.WithoutFormula(cell).Trim());
-            if (Array.Exists(values, value => value.Length > 0)) rows.Add((line, values));
-        }
-
-        RequireWholeIds(table.Name, rows, ColumnsOf(names, Charger, Replaces));
-        NormalizeTimes(table.Name, rows, ColumnsOf(names, From, Until), settings.IsDayFirst);
-        return new TextTable(table.Name, names, rows.ConvertAll(row => new TextRow(row.Line, row.Cells)));
+            Sheet = sheet, HasOptions = false,
+            FitsSheet = title => PeriodSheet().IsMatch(title) ? hasPeriods : !hasPeriods && ChargerSheet().IsMatch(title),
+        };
+        var table = new FleetTableFile(
+            file.Table(format, column => column.ToLowerInvariant() is Charger or Site or From or Until or Replaces, reading), settings.Cancellation);
+        return table.Normalize(hasPeriods, settings);
     }
 
-    private static List<int> ColumnsOf(List<string> names, params string[] wanted) =>
-        [.. Enumerable.Range(0, names.Count).Where(index => wanted.Contains(names[index], StringComparer.OrdinalIgnoreCase))];
+    private TextTable Normalize(bool hasPeriods, FileSettings settings)
+    {
+        var clocks = NameTimes(names, column => [.. CellsOf([column]).Select(cell => cell.Cells[column]).Where(cell => !TimeParts.IsMissing(cell))]);
+        if (hasPeriods) NamePeriodColumns(names);
+        else NameChargerColumns(name, names);
 
-    private static IEnumerable<(long Line, string[] Cells, int Column)> CellsOf(List<(long Line, string[] Cells)> rows, List<int> columns) =>
+        // Without its site or its charger, a period would apply to more connectors. Such a placeholder stays, and matches nothing.
+        foreach (var (_, cells, column) in CellsOf([.. ColumnsOf(names, From, Until, Replaces, Connector), .. clocks.Select(pair => pair.Clock)]))
+            if (TimeParts.IsMissing(cells[column])) cells[column] = "";
+        RequireWholeIds();
+        foreach (var column in ColumnsOf(names, Charger, Replaces, Site)) RemoveFractions(column);
+        NormalizeTimes(settings.IsDayFirst);
+        foreach (var (date, clock) in clocks) AddClock(date, clock);
+        WarnOfSpellings(settings);
+        return new TextTable(name, names, rows.ConvertAll(row => new TextRow(row.Line, row.Cells)));
+    }
+
+    private IEnumerable<(long Line, string[] Cells, int Column)> CellsOf(List<int> columns) =>
         from row in rows
         from column in columns
         where row.Cells.ElementAtOrDefault(column) is { Length: > 0 }
         select (row.Line, row.Cells, column);
 
-    private static void RequireWholeIds(string file, List<(long Line, string[] Cells)> rows, List<int> columns)
+    private void RequireWholeIds()
     {
-        foreach (var (line, cells, column) in CellsOf(rows, columns).Where(cell => CsvText.IsRounded(cell.Cells[cell.Column])))
+        foreach (var (line, cells, column) in CellsOf(ColumnsOf(names, Charger, Replaces)).Where(cell => CsvText.IsRounded(cell.Cells[cell.Column])))
         {
             throw new BadArgumentsException(Invariant(
-                $"{file}:{line}: A spreadsheet has rounded the id {cells[column]}. Format the column as text, and enter the ids again."));
+                $"{name}:{line}: A spreadsheet has rounded the id {cells[column]}. Format the column as text, and enter the ids again."));
         }
+    }
+
+    // pandas writes all numbers of a column with a fraction, or none.
+    private void RemoveFractions(int column)
+    {
+        var cells = CellsOf([column]).Select(cell => cell.Cells).ToList();
+        if (cells.Exists(row => Numbering.WithoutFraction(row[column]) == row[column])) return;
+        foreach (var row in cells) row[column] = Numbering.WithoutFraction(row[column]);
     }
 
     // Both columns together show whether the day or the month comes first.
-    private static void NormalizeTimes(string file, List<(long Line, string[] Cells)> rows, List<int> columns, bool? isDayFirst)
+    private void NormalizeTimes(bool? isDayFirst)
     {
         var times = new TimeColumn(isDayFirst);
-        foreach (var (line, cells, column) in CellsOf(rows, columns)) times.Observe(cells[column], line);
+        var columns = ColumnsOf(names, From, Until);
+        foreach (var (line, cells, column) in CellsOf(columns))
+        {
+            // A node would read such a date with the day first.
+            if (!times.Observe(cells[column], line) && isDayFirst is not null && TimeColumn.HasPoints(cells[column]))
+                throw new BadArgumentsException(Invariant($"{name}:{line}: \"{cells[column]}\" is not a time. {TimeColumn.Advice(cells[column])}"));
+        }
+
         if (times.Problem is var (problemLine, text))
-            throw new BadArgumentsException(Invariant($"{file}:{problemLine}: {text.Split(". ")[0]}. Write all dates as yyyy-MM-dd."));
-        foreach (var (_, cells, column) in CellsOf(rows, columns)) cells[column] = times.Normalize(cells[column]);
+            throw new BadArgumentsException(Invariant($"{name}:{problemLine}: {text.Split(". ")[0]}. Write all dates as yyyy-MM-dd."));
+        foreach (var (_, cells, column) in CellsOf(columns)) cells[column] = times.Normalize(cells[column]);
     }
 
-    private static void Rename(List<string> names, (string Alias, string Name)[] aliases)
+    private void AddClock(int date, int clock)
     {
-        foreach (var (alias, name) in aliases)
+        foreach (var (line, cells, _) in CellsOf([clock]))
         {
-            if (ColumnsOf(names, alias) is [var column] && ColumnsOf(names, name).Count == 0) names[column] = name;
+            var hasOnlyDate = TimeParts.Read(cells[date], out var offsetMs) is { } day && (day.Ms + offsetMs) % Milliseconds.DayMs == 0;
+            cells[date] = hasOnlyDate && TimeParts.OnDate(cells[date], ClockOf(cells[clock])!) is { } time && TimeParts.Format(time) is { } text ? text
+                : throw new BadArgumentsException(Invariant(
+                    $"{name}:{line}: The time of day {cells[clock]} needs a date without a time in \"{names[date]}\", such as 2026-11-12."));
+            cells[clock] = "";
         }
     }
 
-    // A "station" is the site in the file of a lookup, and the charger in the CSV files of a report.
-    private static void NameChargerColumns(string file, List<string> names)
+    private void WarnOfSpellings(FileSettings settings)
     {
-        var dated = ColumnsOf(names, From, Until, Replaces);
-        var site = Find(Site, -1, Hint.Site);
-        var charger = Find(Charger, site, Hint.Charger, site >= 0 ? Hint.Station : Hint.Id, Hint.Id);
-        if (site < 0 && charger >= 0) site = Find("station", charger, Hint.Station);
-        var needsNoSite = ColumnsOf(names, Charger).Count > 0 || dated.Count > 0;
-        var isSettled = charger >= 0 && (site >= 0 || needsNoSite);
-        if (!isSettled) (charger, site) = ByPosition();
-        names[charger] = Charger;
-        if (site >= 0) names[site] = Site;
-
-        (int Charger, int Site) ByPosition()
-        {
-            // A row that is taken for the header would be lost without a warning.
-            if (names is [var first, _] && first.Any(char.IsAsciiDigit) && site < 0)
-                throw new BadArgumentsException($"{file} begins with the entry \"{first}\" and not with a header. {Advice}");
-            if (names.Count != 2 || dated.Count > 0) throw Undecided();
-            return site == 0 || charger == 1 ? (1, 0) : (0, 1);
-        }
-
-        // The exact name wins. Otherwise the first hint that fits a column decides, and it must fit only one.
-        int Find(string exact, int except, params Hint[] hints)
-        {
-            var others = Enumerable.Range(0, names.Count).Except([except, .. dated]).ToList();
-            var found = hints.Select(hint => others.FindAll(index => (SessionWords.Of(names[index]) & (hint | Hint.Property)) == hint))
-                .Prepend(others.FindAll(index => names[index].Equals(exact, StringComparison.OrdinalIgnoreCase)))
-                .FirstOrDefault(columns => columns.Count > 0);
-            return found switch { null => -1, [var only] => only, _ => throw Undecided() };
-        }
-
-        BadArgumentsException Undecided() => new($"Cannot find the chargers and the sites in {file}, whose columns are "
-            + $"{string.Join(", ", names.Select(name => $"\"{TableColumn.Shorten(name)}\""))}. {Advice}");
+        var sites = new StationSpellings();
+        foreach (var (line, cells, column) in CellsOf(ColumnsOf(names, Site))) sites.Add(cells[column], () => Invariant($"at {name}:{line}"));
+        if (sites.Example is { } example) settings.Warn("site-spelling", $"{example} They count as different sites. If they are one site, use one spelling.");
     }
+
+    [GeneratedRegex("exclu|exempt|maintenance|outage|downtime|period|wartung|ausschl|ausnahm", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    private static partial Regex PeriodSheet();
+
+    [GeneratedRegex("charge|site|station|fleet|lade|standort", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    private static partial Regex ChargerSheet();
 }

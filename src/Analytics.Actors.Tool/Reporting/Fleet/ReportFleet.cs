@@ -1,5 +1,7 @@
 using Analytics.Actors.Core.Charging.Uptime;
+using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Tool.RecordFiles;
 using static Analytics.Actors.Tool.Reporting.ReportFormat;
 
 namespace Analytics.Actors.Tool.Reporting.Fleet;
@@ -14,6 +16,12 @@ internal sealed class ReportFleet(UptimePolicy policy, ChargerSites? lookup, str
     private readonly int labelIndex = IndexOf(groupColumn, policy.Tables);
 
     public ChargerTable Chargers => policy.Chargers;
+
+    /// <summary>The warnings from reading the files of the tables.</summary>
+    public IReadOnlyList<string> FileWarnings { get; init; } = [];
+
+    /// <summary>True if the zone of the report is a fixed offset that some times of the input do not have.</summary>
+    public bool HasOtherOffsets { get; init; }
 
     public TopicLookup? Lookup => lookup?.Lookup;
 
@@ -31,15 +39,15 @@ internal sealed class ReportFleet(UptimePolicy policy, ChargerSites? lookup, str
         }
 
         if (lookup is not null && !HasTableOfSites) yield return $"The sites are those of {lookup.Origin}.";
-        if (policy.Rule != UptimeRule.Nevi || policy.Exclusions.Count > 0)
-            yield return $"The adjusted uptime follows the rule {policy.Rule.Name}, with {Count(policy.Exclusions.Count, "excluded period")}.";
+        if (policy.Rule != UptimeRule.Nevi || policy.Exclusions.All.Count > 0)
+            yield return $"The adjusted uptime follows the rule {policy.Rule.Name}, with {Count(policy.Exclusions.All.Count, "excluded period")}.";
     }
 
     /// <summary>Returns the report with the adjusted uptime, the current ids, the sites and the groups.</summary>
     public FleetReport AddTo(FleetReport read)
     {
-        AdjustedUptime.AddTo(read, policy, StationOf);
-        var report = read with { Guns = UnderCurrentIds(read.Guns), Rule = policy.Rule };
+        var excluded = AdjustedUptime.AddTo(read, policy, StationOf);
+        var report = read with { Guns = UnderCurrentIds(read.Guns), Rule = policy.Rule, Excluded = excluded };
         if (report.Guns.Count == 0)
             throw new BadArgumentsException($"According to {policy.Tables.ChargersFile}, no charger is in service in the reported time.");
         List<SiteReport> sites = [.. report.Chargers.GroupBy(charger => SiteOf(charger.Station), SiteReport.Of)];
@@ -71,7 +79,7 @@ internal sealed class ReportFleet(UptimePolicy policy, ChargerSites? lookup, str
     private string? LabelOf(string charger)
     {
         if (labelIndex < 0) return SiteOf(charger);
-        return Chargers.RowOf(charger)?.Labels[labelIndex] is { Length: > 0 } label ? label : null;
+        return Chargers.RowOf(charger)?.Labels[labelIndex] is { Length: > 0 } label ? Numbering.WithoutFraction(label) : null;
     }
 
     private List<GunReport> UnderCurrentIds(IReadOnlyList<GunReport> guns) =>
@@ -84,6 +92,13 @@ internal sealed class ReportFleet(UptimePolicy policy, ChargerSites? lookup, str
     private IEnumerable<string> WarningsOf(FleetReport report, SiteReport? withoutSite)
     {
         if (policy.Problem is { } problem) yield return $"invalid-settings: {problem}";
+        foreach (var warning in FileWarnings.Concat(policy.Tables.ChargersWarnings).Concat(policy.Tables.ExcludedWarnings)) yield return warning;
+        if (HasOtherOffsets && (policy.Tables.Excluded.Count > 0 || policy.Tables.Chargers.Any(row => (row.FromMs ?? row.UntilMs) is not null)))
+            yield return $"uncertain-zone: The input has several UTC offsets, but local times in the tables are read as {report.Zone.Text}. Pass --time-zone.";
+        var labels = new StationSpellings();
+        foreach (var row in labelIndex < 0 ? [] : policy.Tables.Chargers)
+            labels.Add(row.Labels[labelIndex], () => $"at {policy.Tables.ChargersFile}:{row.Line}");
+        if (labels.Example is { } example) yield return $"label-spelling: {example} They count as different groups. If they are one group, use one spelling.";
         List<GunPlace> places = [.. report.Guns.Select(gun => PlaceOf(gun.Station, gun.Gun ?? ""))];
         foreach (var unmatched in policy.DescribeUnmatchedRows(places, new UtcRange(report.FromMs, report.ToMs)))
             yield return $"unmatched-row: {unmatched}";

@@ -9,7 +9,7 @@ internal sealed class ChargerList(FleetReport report, TextWriter page)
 {
     private const int ChargersPerGroup = 50;
 
-    private readonly string[] figures = ["Downtime", .. report.IfActivity("Attempts", "Failed", "Sessions", "kWh")];
+    private readonly string[] figures = [report.Unadjusted("Downtime"), .. report.IfActivity("Attempts", "Failed", "Sessions", "kWh")];
 
     private readonly TimelineSvg timelines = new(report);
 
@@ -21,9 +21,10 @@ internal sealed class ChargerList(FleetReport report, TextWriter page)
         page.Write("<div class=\"legend\">");
         foreach (var name in Totals.States.Select(ReliabilityJson.NameOf)) page.Write($"<span><i class=\"{name}\"></i>{name}</span>");
         page.WriteLine("</div>");
+        var uptime = report.Unadjusted("Uptime");
         page.WriteGroups(report.Chargers, ChargersPerGroup, "Chargers", first => $"with an uptime from {UptimeText(first.Totals)}", group =>
         {
-            page.WriteLine("<table class=\"chargers\"><thead><tr><th>Charger</th><th>Uptime</th><th>Connector</th><th>Uptime</th>"
+            page.WriteLine($"<table class=\"chargers\"><thead><tr><th>Charger</th><th>{uptime}</th><th>Connector</th><th>{uptime}</th>"
                 + $"<th class=\"states\">{timelines.Axis()}</th>{string.Concat(figures.Select(name => $"<th>{name}</th>"))}"
                 + $"{(report.HasActivity ? "<th>Offline after</th>" : "")}</tr></thead>");
             foreach (var charger in group) WriteCharger(charger);

@@ -18,7 +18,7 @@ internal sealed class PeriodCharts(FleetReport report, TextWriter page)
         if (days.Count == 0) return;
         var halves = report.Halves();
         page.Write("<div class=\"columns trend\"><div>");
-        var title = days.Values.Any(IsAdjusted) ? "Adjusted uptime by day (%)" : "Uptime by day (%)";
+        var title = report.HasAdjustments ? "Adjusted uptime by day (%)" : "Uptime by day (%)";
         page.Write(SvgChart.Lines(title, [.. days.Keys], Milliseconds.DayMs, DayLabel,
         [
             Series("Below the target", "bad", days, totals => report.IsBelowTarget(totals) ? 100 * AdjustedUptime(totals, 4) : null),
@@ -70,7 +70,7 @@ internal sealed class PeriodCharts(FleetReport report, TextWriter page)
     private void WriteNumbers(string period, SortedList<long, Totals> byLocalMs, string format)
     {
         page.WriteLine($"<details class=\"numbers\"><summary>{period} by {period.ToLowerInvariant()}, in numbers</summary>");
-        string[] ofStatuses = report.HasStatuses ? [">Utilization", ">Uptime", .. report.IfActivity(">Attempts", ">Failed")] : [];
+        string[] ofStatuses = report.HasStatuses ? [">Utilization", report.Unadjusted(">Uptime"), .. report.IfActivity(">Attempts", ">Failed")] : [];
         page.WriteTable([period, .. report.IfActivity(">kWh", ">Sessions"), .. ofStatuses], byLocalMs.Select(entry => (PageCell[])
         [
             Local(entry.Key, LocalClock.Utc, format), .. report.IfActivity(Kwh(entry.Value.EnergyKwh), Count(entry.Value.Sessions)),

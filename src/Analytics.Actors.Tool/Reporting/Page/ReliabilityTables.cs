@@ -7,7 +7,7 @@ namespace Analytics.Actors.Tool.Reporting.Page;
 /// <summary>Writes the sites, the outages and the failed attempts of the report's page.</summary>
 internal sealed class ReliabilityTables(FleetReport report, TextWriter page)
 {
-    private const int SitesPerGroup = 20, OutagesMax = 20, ErrorsMax = 15;
+    private const int SitesPerGroup = 20, PeriodsPerGroup = 100, OutagesMax = 20, ErrorsMax = 15;
 
     private static readonly Dictionary<AttemptFailure, string> Meanings = new()
     {
@@ -24,8 +24,8 @@ internal sealed class ReliabilityTables(FleetReport report, TextWriter page)
         var worstShare = Math.Max(1 - report.Target, sites.Max(site => 1 - site.Totals.AdjustedUptime ?? 0));
         string[] columns =
         [
-            noun, ">Uptime", "Time down", ">Connectors below target", .. report.IfActivity(">Failed attempts"), ">Chargers",
-            .. report.IfActivity(">Sessions", ">kWh"),
+            noun, report.Unadjusted(">Uptime"), report.Adjusted("Time down"), report.Adjusted(">Connectors below target"),
+            .. report.IfActivity(">Failed attempts"), ">Chargers", .. report.IfActivity(">Sessions", ">kWh"),
         ];
         page.WriteLine("<div class=\"sites\">");
         page.WriteGroups(sites, SitesPerGroup, PageWriter.Encode($"{noun}s"), first => $"with an uptime from {UptimeText(first.Totals)}",
@@ -47,13 +47,28 @@ internal sealed class ReliabilityTables(FleetReport report, TextWriter page)
         var longest = report.Outages.OrderByDescending(entry => entry.Outage.DownMs).ToList();
         if (longest.Count > OutagesMax)
             page.WriteLine($"<p class=\"note\">The {OutagesMax} longest of {Count(longest.Count)} outages.</p>");
-        string[] columns = ["Charger", "Connector", "Start", "End", ">Duration", "Cause", "Error codes"];
+        string[] excluded = report.Excluded.Count > 0 ? [">Of which excluded"] : [];
+        string[] columns = ["Charger", "Connector", "Start", "End", ">Duration", .. excluded, "Cause", "Error codes"];
         page.WriteTable(columns, longest.Take(OutagesMax).Select(entry => (PageCell[])
         [
             entry.Gun.Station, entry.Gun.Gun ?? "-", Local(entry.Outage.StartMs, report.Zone),
             entry.Outage.EndMs is { } endMs ? Local(endMs, report.Zone) : "still down", Duration(entry.Outage.DownMs),
+            .. excluded.Select(_ => Duration(entry.Gun.ExcludedMsOf(entry.Outage))),
             string.Join(", ", entry.Outage.Causes), string.Join(", ", entry.Outage.ErrorCodes),
         ]), "No connector was down.");
+    }
+
+    public void WriteExcluded()
+    {
+        page.WriteLine($"<p class=\"note\">{Hours(report.Fleet.Adjusted.ExcludedMs)} hours of downtime are excluded. "
+            + "If periods overlap, each row shows the shared time.</p>");
+        string[] columns = ["From", "Until", "Applies to", "Reason", ">Connectors", ">Excluded downtime", "Source"];
+        page.WriteGroups(report.Excluded, PeriodsPerGroup, "Periods", first => $"from {Local(first.Period.Time.FromMs, report.Zone)}",
+            group => page.WriteTable(columns, group.Select(applied => (PageCell[])
+            [
+                Local(applied.Period.Time.FromMs, report.Zone), applied.UntilMs is { } untilMs ? Local(untilMs, report.Zone) : "no end", applied.Scope,
+                applied.Period.Reason ?? "-", Count(applied.Guns), Duration(applied.ExcludedMs), applied.Period.Place,
+            ])));
     }
 
     public void WriteFailures()

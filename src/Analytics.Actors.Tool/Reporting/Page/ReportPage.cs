@@ -22,6 +22,7 @@ internal sealed class ReportPage(FleetReport report, TextWriter page)
         "Downtime is added up over the connectors. The uptime of a charger or a site adds up the times of its connectors.",
         "An uptime is marked as mostly unknown if the state was known for less than half of the time.",
         "The adjusted uptime follows the rule and the excluded periods, and decides the target. It is shown where it differs.",
+        "Outages, downtime and timelines are never adjusted. They include the time within excluded periods.",
         "A charger counts only within its dates of service. This report is not a certification.",
     ];
 
@@ -69,6 +70,7 @@ internal sealed class ReportPage(FleetReport report, TextWriter page)
             if (report.Sites.Count > 0) yield return new("sites", "Sites", "Sites, worst first", () => reliability.WriteSites("Site", report.Sites));
             yield return new("chargers", "Chargers", "Chargers, worst first", new ChargerList(report, page).Write);
             yield return new("outages", "Outages", "Outages, longest first", reliability.WriteOutages);
+            if (report.Excluded.Count > 0) yield return new("excluded", "Excluded periods", "Excluded periods", reliability.WriteExcluded);
             yield return report.HasActivity
                 ? new("attempts", "Failed attempts", "Failed attempts and error codes", reliability.WriteFailures)
                 : new("errors", "Error codes", "Error codes", reliability.WriteErrors);
@@ -109,17 +111,20 @@ internal sealed class ReportPage(FleetReport report, TextWriter page)
         var below = report.CountBelowTarget(report.Guns);
         var downCount = report.Guns.Count(gun => gun.Outages.Any(outage => outage.EndMs is null));
         var chargers = Count(report.Chargers.Count, "charger");
-        yield return IsAdjusted(fleet)
+        var isAdjusted = report.HasAdjustments;
+        yield return isAdjusted
             ? new("Adjusted uptime", AdjustedUptimeText(fleet), $"{PlainUptimeText(fleet)} unadjusted, {chargers}", report.IsBelowTarget(fleet))
             : new("Uptime", UptimeText(fleet), chargers, report.IsBelowTarget(fleet));
         yield return new(
-            $"Below the target of {Target(report)}", Count(below), $"of {Count(report.RatedGunCount, "connector")}", below > 0);
-        yield return report.Halves() is { } halves
-            ? new("Change in uptime", UptimeChange(halves), "from the first half to the second", halves.Second.Uptime < halves.First.Uptime)
-            : new("Change in uptime", "-", "too little time with a known state");
+            $"Below the target of {Target(report)}", Count(below), $"of {Count(report.RatedGunCount, "connector")}{(isAdjusted ? ", by adjusted uptime" : "")}",
+            below > 0);
+        var change = report.Halves() is { } halves ? UptimeChange(halves, isAdjusted) : null;
+        yield return new(isAdjusted ? "Change in adjusted uptime" : "Change in uptime", Points(change),
+            change is null ? "too little time with a known state" : "from the first half to the second", change < 0);
         if (report.HasActivity)
             yield return new("Failed attempts", Percent(fleet.FailedShare), $"{Count(fleet.FailedAttempts)} of {Count(fleet.Attempts)}");
-        yield return new("Outages", Count(report.Guns.Sum(gun => gun.Outages.Count())), $"{Count(downCount, "connector")} down at the end");
+        yield return new(
+            report.Unadjusted("Outages"), Count(report.Guns.Sum(gun => gun.Outages.Count())), $"{Count(downCount, "connector")} down at the end");
         yield return report.HasActivity
             ? new("Energy", $"{Kwh(fleet.EnergyKwh)} kWh", $"{Count(fleet.Sessions, "session")}, {Percent(fleet.Utilization)} utilization")
             : new("Utilization", Percent(fleet.Utilization), "of the time with a known state");

@@ -14,7 +14,7 @@ internal sealed class StatusColumn(string name, string[] cells)
 
     // A compound may be written apart, as in charge_box_id.
     private readonly Hint hints = SessionWords.Of(name) | (SessionWords.Of(FieldNameHints.Plain(name)) & Hint.Charger);
-    private bool? hasTimes;
+    private bool? hasTimes, hasWholeNumbers;
 
     public string Name => name;
 
@@ -30,6 +30,8 @@ internal sealed class StatusColumn(string name, string[] cells)
     /// <summary>True if the values are times. A number is a time only if it has the size of a Unix time, and the name agrees.</summary>
     public bool HasTimes => hasTimes ??= Mostly(cell => TimeColumn.LooksLikeTime(cell)
         && (TimeParts.ReadNumber(cell) is not { } number || (number >= 1e9 && (Has(Hint.Time) || FieldNameHints.IsTime(name)))));
+
+    public bool HasWholeNumbers => hasWholeNumbers ??= Values.TrueForAll(cell => Numbering.WithoutFraction(cell).All(char.IsAsciiDigit));
 
     /// <summary>Returns the text of a cell. It is empty for a placeholder such as NULL.</summary>
     public static string Clean(string cell) => CsvText.WithoutFormula(cell).Trim() is var text && !TimeParts.IsMissing(text) ? text : "";

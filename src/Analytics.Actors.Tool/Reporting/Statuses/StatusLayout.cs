@@ -16,6 +16,7 @@ internal sealed class StatusLayout
     private StatusLayout(StatusSample sample, StatusChoices choices, bool hasOneCharger)
     {
         this.sample = sample;
+        if (sample.EmptyRefusal is { } empty) throw new BadArgumentsException(empty);
         Choices = choices;
         Action = sample.Action;
         Status = choices.Status is { } name ? sample.Named("--status", name) : FindStatus();
@@ -35,6 +36,7 @@ internal sealed class StatusLayout
         };
         free.RemoveAll(column => column == ErrorCode);
         Place = StatusPlace.Find(sample, free, choices, hasOneCharger);
+        if (choices.Gun != SessionChoices.None && UnusedIds.Find(Place, Time, free) is var (id, isProven)) Place = WithId(id, isProven);
         DoubtUnusedColumns(free);
     }
 
@@ -53,8 +55,8 @@ internal sealed class StatusLayout
     /// <summary>Sentences about guesses.</summary>
     public List<string> Doubts { get; } = [];
 
-    /// <summary>The local time zone that the file shows, or null.</summary>
-    public PipelineZone? Zone => NamedZone ?? sample.Zone ?? PipelineZone.OfOffsets(Time[0].Values);
+    /// <summary>The local time zone that the file declares, or null.</summary>
+    public PipelineZone? Zone => NamedZone ?? sample.Zone;
 
     /// <summary>The zone of times without an offset, if the table names it.</summary>
     public LocalClock? RowZone => Time.Any(column => column.HasWord("utc", "gmt")) ? LocalClock.Utc : NamedZone?.Zone;
@@ -84,15 +86,18 @@ internal sealed class StatusLayout
 
     private static bool IsHistory(InputFile file, FileSettings settings, StatusValues values)
     {
+        StatusSample sample;
         try
         {
-            return new StatusSample(file, settings, values, hasAllFields: false).IsHistory();
+            sample = new StatusSample(file, settings, values, hasAllFields: false);
         }
         catch (BadArgumentsException)
         {
             // The reader of OCPP messages either reads the file, or says what is wrong with it.
             return false;
         }
+
+        return sample.IsHistory() || (sample.Refusal() is { } refusal ? throw new BadArgumentsException(refusal) : false);
     }
 
     private static string Labels(IEnumerable<StatusColumn?> columns) =>
@@ -107,7 +112,7 @@ internal sealed class StatusLayout
         .OrderBy(column => column.HasStem("vendor")).ThenByDescending(column => column.HasStem("code")).FirstOrDefault();
 
     private static bool HasOnlyDates(StatusColumn column) => column.Values.TrueForAll(
-        cell => !cell.Contains(':', StringComparison.Ordinal) ? TimeParts.ReadNumber(cell) is null or < 1e9
+        cell => !TimeColumn.WithColons(cell).Contains(':', StringComparison.Ordinal) ? TimeParts.ReadNumber(cell) is null or < 1e9
             : TimeColumn.Parse(cell, true, out var time) && time.Ms % Milliseconds.DayMs == 0);
 
     // The time of a poll also shows the gaps of a feed. A backend stores a row later than the status has changed.
@@ -151,7 +156,10 @@ internal sealed class StatusLayout
         if (HasOnlyDates(best))
         {
             var others = sample.Columns.FindAll(column => column != best && !column.Has(Hint.Stop | Hint.Duration));
-            if (others.Find(column => column.Mostly(TimeParts.IsTimeOfDay)) is { } clock) return [best, clock];
+            // Without a fitting name, 08.15 is a number.
+            var clock = others.Find(column => column.Mostly(TimeParts.IsTimeOfDay))
+                ?? others.Find(column => column.Has(Hint.Time) && column.Mostly(cell => TimeParts.IsTimeOfDay(TimeColumn.WithColons(cell))));
+            if (clock is not null) return [best, clock];
             Doubts.Add($"{best.Label} has only dates, so each status begins at midnight. For a time of day, pass --time DATE+TIME.");
         }
         else if (ranked.Skip(1).FirstOrDefault(other => other.DistinctCount > best.DistinctCount && !other.Has(Hint.Stop)
@@ -164,6 +172,15 @@ internal sealed class StatusLayout
         return [best];
     }
 
+    private StatusPlace WithId(StatusColumn id, bool isProven)
+    {
+        if (isProven && Place.Gun is null) return Place with { Gun = id };
+        if (isProven && Choices.Station is null && Place.Station.Count > 0) return Place with { Station = [.. Place.Station, id] };
+        var option = Place.Gun is null ? $"--gun {id.Label}" : $"--station {Labels([.. Place.Station, id])}";
+        Doubts.Add($"{id.Label} is ignored, but has several values for one connector. If these are different connectors, pass {option}.");
+        return Place;
+    }
+
     private void DoubtUnusedColumns(List<StatusColumn> free)
     {
         if (sample.End is { } end && free.Contains(end))
@@ -172,7 +189,7 @@ internal sealed class StatusLayout
             Doubts.Add(
                 $"{zones.Label} has several zones, and is ignored. Add the UTC offset to the times, or report each zone separately.");
         var connection = free.Find(column => column.HasWord("online", "offline", "connected") && column.DistinctCount == 2)
-            ?? free.Find(column => column.Values.Exists(cell => Choices.Values.StateOf(cell) == Availability.Offline));
+            ?? free.Find(column => column.Values.Exists(cell => TimeParts.ReadNumber(cell) is null && Choices.Values.StateOf(cell) == Availability.Offline));
         if (connection is not null)
             Doubts.Add($"{connection.Label} is ignored. A connector is offline only if {Status.Label} says so.");
         var count = free.Find(column => column.HasWord("count", "total", "connectors", "ports")

@@ -57,7 +57,7 @@ internal sealed record StatusPlace(IReadOnlyList<StatusColumn> Station, StatusCo
         return names == SessionChoices.None ? [] : [.. names.Split('+').Select(name => sample.Named(option, name.Trim()))];
     }
 
-    private static bool MayIdentify(StatusColumn column) => column.Values.Count > 0 && !column.HasTimes
+    public static bool MayIdentify(StatusColumn column) => column.Values.Count > 0 && !column.HasTimes
         && !column.Has(Hint.Property | Hint.Duration | Hint.NotDelivered | Hint.Energy | Hint.Session)
         && !column.HasWord("error", "firmware", "version", "format", "connectors", "ports", "evses", "chargers");
 

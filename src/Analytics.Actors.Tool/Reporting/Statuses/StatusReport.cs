@@ -1,6 +1,7 @@
 using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Charging.Uptime;
 using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Times;
@@ -12,13 +13,12 @@ namespace Analytics.Actors.Tool.Reporting.Statuses;
 
 /// <summary>Builds a <see cref="FleetReport"/> from a history of statuses. The report has no attempts, sessions or energy.</summary>
 /// <param name="zone">The zone of the report's days and hours, and of times without an offset unless the table names their zone.</param>
-internal sealed class StatusReport(StatusLayout layout, LocalClock zone, long? sinceMs, long? untilMs, ChargerTable table)
+internal sealed class StatusReport(StatusLayout layout, LocalClock zone, long? sinceMs, long? untilMs, ChargerTable table, DataWarnings warnings)
 {
     private const double UnknownShare = 0.1;
     private const long LongGapMs = 30 * Milliseconds.DayMs;
 
     private readonly long fromMs = sinceMs ?? long.MinValue, toMs = untilMs ?? long.MaxValue;
-    private readonly DataWarnings warnings = new();
     private readonly FleetHours hours = new(zone);
     private readonly ErrorCodes errors = new();
     private readonly SortedDictionary<string, StatusCharger> chargers = new(StringComparer.Ordinal);
@@ -26,19 +26,10 @@ internal sealed class StatusReport(StatusLayout layout, LocalClock zone, long? s
 
     private ServiceDates Service => field ??= new ServiceDates(table, fromMs, toMs, hours);
 
-    /// <param name="others">The paths of further files with the columns of the first one.</param>
     /// <param name="notes">Receives sentences that say how the input is read.</param>
-    /// <exception cref="BadArgumentsException">A file cannot be read, or no status is in the requested time.</exception>
-    public FleetReport Read(InputFile first, IEnumerable<string> others, FileSettings settings, long nowMs, List<string> notes)
+    /// <exception cref="BadArgumentsException">The dates are ambiguous, or no status is in the requested time.</exception>
+    public FleetReport Read(StatusRows rows, FileSettings settings, long nowMs, List<string> notes)
     {
-        using var rows = new StatusRows(layout, settings, warnings);
-        rows.Add(first);
-        foreach (var path in others)
-        {
-            using var file = InputFile.Open(path, settings.Encoding);
-            rows.Add(file);
-        }
-
         rows.Sort(layout.RowZone ?? zone, nowMs);
         notes.Add($"Read {ReportFormat.Count(rows.Count, "row")} of statuses from {rows.Name} with these columns:");
         notes.AddRange(layout.Describe());
@@ -127,10 +118,15 @@ internal sealed class StatusReport(StatusLayout layout, LocalClock zone, long? s
         {
             names = [wasOccupied ? "1" : ChargerIds.WholeCharger];
         }
-        else if (wasOccupied)
+        else if (survey.OccupiedAsWhole.Count > 0 && survey.ReportedAsWhole.Contains(id))
         {
-            warnings.Add("connector-zero", () => $"Charger {id}: Connector 0 was occupied, but it stands for the whole charger. "
-                + "If the table numbers the connectors from 0, add 1 to each number.", id);
+            warnings.Add("connector-zero", () => $"Charger {id}: Connector 0 stands for the whole charger, but it was occupied"
+                + $"{(wasOccupied ? "" : " at other chargers")}. If the table numbers the connectors from 0, add 1 to each number.", id);
+        }
+        else if (names.Count > 1 && names.FirstOrDefault(name => Numbering.KeyOf(name) == "0") is { } zero && !survey.IsPaddedZeroOccupied)
+        {
+            warnings.Add("connector-zero", () => $"Charger {id}: {zero} counts as a connector, but is never occupied. "
+                + "If it stands for the whole charger, write it as 0.", id);
         }
 
         return new StatusCharger(id, [.. names.OrderBy(name => name.Length).ThenBy(name => name, StringComparer.Ordinal).Select(NewGun)]);
@@ -145,11 +141,12 @@ internal sealed class StatusReport(StatusLayout layout, LocalClock zone, long? s
     private void CheckTie(StatusRow before, StatusRow row, bool isPoll)
     {
         var (one, other) = (before.Content, row.Content);
+        if (one.State == other.State) return;
         var isOrdered = !isPoll && before.File == row.File && row.File.IsOldestFirst;
-        if (isOrdered || one.State == other.State) return;
         warnings.Add("same-time",
             () => $"{before.Place} and {row.Place} give one connector different states at the same time, and the latter "
-            + "counts. If they belong to different connectors, pass --gun COLUMN. Otherwise sort the rows from the oldest to the newest.",
+            + "counts. If they belong to different connectors, pass --gun COLUMN."
+            + (isOrdered ? "" : " Otherwise sort the rows from the oldest to the newest."),
             other.Subject.Charger);
     }
 

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.RegularExpressions;
+using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;
@@ -30,15 +31,35 @@ internal sealed partial class StatusRows(StatusLayout layout, FileSettings setti
     private readonly TimeColumn times = new(settings.IsDayFirst);
     private readonly StationSpellings spellings = new();
     private readonly Dictionary<string, RowTally> unknownValues = new(StringComparer.OrdinalIgnoreCase);
+
+    // The first spelling of each connector of a charger.
+    private readonly Dictionary<(string Charger, string Key), string> numbers = [];
+
+    // One example of each offset in each hour.
+    private readonly Dictionary<(long Hour, long OffsetMs), long> offsets = [];
     private IEnumerable<RecordedLine> byTime = [];
+
+    /// <summary>The local time zone that the offsets of all rows show, or null.</summary>
+    public PipelineZone? Zone => PipelineZone.OfOffsets(offsets.Select(offset => (offset.Value, offset.Key.OffsetMs)).ToList());
 
     /// <summary>The number of valid rows. It is known after <see cref="Sort"/>.</summary>
     public long Count => sorted.Count;
 
     public string Name => files.Count == 1 ? files[0].Name : Invariant($"{files[0].Name} and {files.Count - 1:N0} more");
 
-    /// <exception cref="BadArgumentsException">The file is not a table, or lacks a column of the first file.</exception>
-    public void Add(InputFile input)
+    /// <param name="others">The paths of further files with the columns of the first one.</param>
+    /// <exception cref="BadArgumentsException">A file is not a table, or lacks a column of the first file.</exception>
+    public void Add(InputFile first, IEnumerable<string> others)
+    {
+        Add(first);
+        foreach (var path in others)
+        {
+            using var file = InputFile.Open(path, settings.Encoding);
+            Add(file);
+        }
+    }
+
+    private void Add(InputFile input)
     {
         var file = new StatusFile(input.Name, files.Count);
         files.Add(file);
@@ -61,6 +82,7 @@ internal sealed partial class StatusRows(StatusLayout layout, FileSettings setti
                 continue;
             }
 
+            foreach (var (utcMs, offsetMs) in PipelineZone.OffsetsIn(time)) offsets.TryAdd((utcMs / Milliseconds.HourMs, offsetMs), utcMs);
             contents.TryAdd(content, true, out var contentIndex);
             unsorted.Add(new RecordedLine(line, null, Encoding.UTF8.GetBytes(time)) { Partition = file.Index, Offset = contentIndex });
         }
@@ -124,11 +146,12 @@ internal sealed partial class StatusRows(StatusLayout layout, FileSettings setti
 
     private static string Quoted(string cell) => $"\"{TableColumn.Shorten(cell)}\"";
 
-    // pandas writes the number 1 as 1.0 if its column has empty cells. The number 0 stands for the level above.
-    private static string NumberOf(string cell)
+    // The number 0 stands for the level above. OCPP never pads it, so 00 is a connector of a feed that counts from zero.
+    private string NumberOf(string charger, string cell)
     {
-        var name = cell.EndsWith(".0", StringComparison.Ordinal) && cell[..^2].All(char.IsAsciiDigit) ? cell[..^2] : cell;
-        return name.AsSpan().ContainsAnyExcept('0') ? name : "";
+        var name = Numbering.WithoutFraction(cell);
+        if (name is "" or "0") return "";
+        return CollectionsMarshal.GetValueRefOrAddDefault(numbers, (charger, Numbering.KeyOf(name).ToUpperInvariant()), out _) ??= name;
     }
 
     private StatusContent ContentOf(RecordedLine record) => contents.GetAt((int)record.Offset!.Value).Key;
@@ -151,7 +174,7 @@ internal sealed partial class StatusRows(StatusLayout layout, FileSettings setti
 
     private StatusContent? ContentOf(Func<StatusColumn?, string> cell, Func<string> place)
     {
-        var ids = layout.Place.Station.Select(cell).ToList();
+        var ids = layout.Place.Station.Select(column => column.HasWholeNumbers ? Numbering.WithoutFraction(cell(column)) : cell(column)).ToList();
         var value = layout.Choices.Values.Extract(cell(layout.Status));
         if (ids.Contains("") || value.Length == 0)
         {
@@ -174,10 +197,10 @@ internal sealed partial class StatusRows(StatusLayout layout, FileSettings setti
         var gun = layout.Place.Gun is null ? OnlyGun : cell(layout.Place.Gun);
         var plug = cell(layout.Place.Plug);
         // In a table of both protocol versions, the rows of OCPP 1.6 have no EVSE.
-        var subject = NumberOf(gun).Length == 0
-            ? new StatusSubject(charger, gun.Length == 0 ? NumberOf(plug) : "", "")
-            : new StatusSubject(charger, NumberOf(gun), NumberOf(plug));
-        var code = cell(layout.ErrorCode);
+        var subject = NumberOf(charger, gun) is { Length: > 0 } number
+            ? new StatusSubject(charger, number, NumberOf($"{charger}/{number}", plug))
+            : new StatusSubject(charger, gun.Length == 0 ? NumberOf(charger, plug) : "", "");
+        var code = Numbering.WithoutFraction(cell(layout.ErrorCode));
         var hasError = FieldNameHints.Plain(code) is not ("noerror" or "none" or "0" or "ok");
         return new StatusContent(subject, value, state ?? Availability.Unknown, hasError ? code : "");
     }
@@ -207,9 +230,9 @@ internal sealed partial class StatusRows(StatusLayout layout, FileSettings setti
         }
 
         foreach (var record in repeated.Resolve()) sorted.Add(record, record.TimestampMs!.Value);
-        if (!repeated.IsUncertain) return;
-        warnings.Add("uncertain-zone", () => $"{file.Name} is not sorted, so its rows in the hour that repeats at the end of daylight "
-            + "saving time may be one hour off. Sort the rows by time, or add the UTC offset to the times.");
+        if (!repeated.IsUncertain && !repeated.HasAssumed) return;
+        warnings.Add("uncertain-zone", () => $"{file.Name} has rows in the hour that repeats at the end of daylight saving time. Their order does not "
+            + "show the change, so they may be one hour off. Add the UTC offset to the times.");
     }
 
     private void WarnOfValues()

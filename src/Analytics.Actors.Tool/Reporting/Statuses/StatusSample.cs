@@ -10,7 +10,7 @@ namespace Analytics.Actors.Tool.Reporting.Statuses;
 /// <summary>The first rows of a file. They show whether the file is a history of statuses.</summary>
 internal sealed partial class StatusSample
 {
-    private const int RowsMax = 2_000;
+    private const int RowsMax = 2_000, UnknownValuesMax = 20;
 
     private static readonly string[] Actions =
     [
@@ -39,6 +39,13 @@ internal sealed partial class StatusSample
 
     public string Name { get; }
     public List<StatusColumn> Columns { get; }
+
+    /// <summary>The refusal for a table without rows, or null.</summary>
+    public string? EmptyRefusal => Columns is [{ Cells.Count: 0 }, _, ..]
+        && !Columns.Exists(column => column.Name.AsSpan().ContainsAny("[{") || TimeColumn.LooksLikeTime(column.Name))
+        ? $"{Name} has only a header and no rows{(Columns.Exists(IsNamedAsStatus) ? ", so it has no statuses" : "")}. {DescribeColumns()} "
+            + "Check the time range and the filters of the export."
+        : null;
 
     /// <summary>The zone that the file declares for its times, or null.</summary>
     public PipelineZone? Zone { get; }
@@ -70,7 +77,7 @@ internal sealed partial class StatusSample
     [
         .. from column in Columns
            let known = column.Values.Count(cell => values.StateOf(cell) is not (null or Availability.Unknown))
-           let isNamed = column.HasStem("status", "state", "statut", "estado", "stato", "zustand", "availab", "状态") && !column.HasTimes
+           let isNamed = IsNamedAsStatus(column)
            where known * 5 > column.Cells.Count * 4 || (isNamed && (trustsNames || known * 4 > column.Cells.Count))
            orderby IsPrevious(column), known descending, isNamed descending
            select column,
@@ -82,6 +89,25 @@ internal sealed partial class StatusSample
     /// <summary>False for OCPP messages, sessions and outages, which may also have a status column.</summary>
     public bool IsHistory() => StatusCandidates(trustsNames: false) is [var status, ..] && !HasMessages(status) && !HasSpans(status);
 
+    /// <summary>Returns why a file that is not recognized as a history gives no report, if its statuses are the cause. Otherwise returns null.</summary>
+    public string? Refusal()
+    {
+        if (EmptyRefusal is not null) return EmptyRefusal;
+        if (Columns.Find(column => column.HasWord("evses") && column.Values.Exists(cell => cell.Contains("\"status\"", StringComparison.Ordinal))) is { } list)
+        {
+            return $"{Name} has the current status of each EVSE in the list {list.Label}, as an OCPI response does. An uptime needs a history of "
+                + "statuses. Poll the feed, and save one row per EVSE and poll, with the columns charger, connector, time and status.";
+        }
+
+        var status = StatusCandidates(trustsNames: true).FirstOrDefault(column => column.Values.Count > 0);
+        if (status is null || HasMessages(status) || HasSpans(status) || !Columns.Exists(column => column.HasTimes)) return null;
+        var unknown = status.Values.Where(cell => values.StateOf(cell) is null).CountBy(cell => cell).OrderByDescending(value => value.Value).ToList();
+        if (unknown.Count is 0 or > UnknownValuesMax) return null;
+        return $"{Name} looks like a history of statuses, but these values of {status.Label} are not known: "
+            + $"{string.Join(", ", unknown.Select(value => $"\"{TableColumn.Shorten(value.Key)}\""))}. Give each one a state, such as "
+            + $"--status-map \"{TableColumn.Shorten(unknown[0].Key)}=available\". The states are {StatusValues.StateNames}.";
+    }
+
     /// <summary>Returns the column that an option names. Letter case and punctuation matter only if they distinguish columns.</summary>
     public StatusColumn Named(string option, string name) => Find(name) ?? throw new BadArgumentsException(
         $"{option} {name}: {Name} has no column with this name. {DescribeColumns()}");
@@ -91,6 +117,9 @@ internal sealed partial class StatusSample
 
     public string DescribeColumns() =>
         Columns.Count == 0 ? "It has no columns." : $"Its columns are {string.Join(", ", Columns.Select(column => column.Label))}.";
+
+    private static bool IsNamedAsStatus(StatusColumn column) =>
+        (column.HasStem("status", "state", "statut", "estado", "stato", "zustand", "availab", "状态") || column.HasWord("stat", "etat")) && !column.HasTimes;
 
     private bool HasMessages(StatusColumn status)
     {

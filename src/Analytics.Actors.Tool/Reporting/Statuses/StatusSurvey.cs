@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Core.Protocol;
 
 namespace Analytics.Actors.Tool.Reporting.Statuses;
@@ -21,8 +22,11 @@ internal sealed class StatusSurvey
             FirstMs = Math.Min(FirstMs, row.TimeMs);
             LastMs = row.TimeMs;
             var guns = CollectionsMarshal.GetValueRefOrAddDefault(Guns, subject.Charger, out _) ??= [];
+            var isOccupied = row.Content.State == Availability.Occupied;
             if (subject.Gun.Length > 0) guns.Add(subject.Gun);
-            else if (row.Content.State == Availability.Occupied) OccupiedAsWhole.Add(subject.Charger);
+            else ReportedAsWhole.Add(subject.Charger);
+            if (isOccupied && subject.Gun.Length == 0) OccupiedAsWhole.Add(subject.Charger);
+            IsPaddedZeroOccupied |= isOccupied && Numbering.KeyOf(subject.Gun) == "0";
             if (previous.TryGetValue(subject, out var before) && before.TimeMs < row.TimeMs)
             {
                 ref var count = ref CollectionsMarshal.GetValueRefOrAddDefault(steps, (row.TimeMs - before.TimeMs + 500) / 1_000, out _);
@@ -38,6 +42,12 @@ internal sealed class StatusSurvey
 
     /// <summary>The connectors of each charger, without the connector 0.</summary>
     public Dictionary<string, HashSet<string>> Guns { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>The chargers with a row for connector 0.</summary>
+    public HashSet<string> ReportedAsWhole { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>True if a connector such as 00 was occupied, which shows that it is a real connector.</summary>
+    public bool IsPaddedZeroOccupied { get; }
 
     /// <summary>The chargers whose connector 0 has had a status that only a real connector can have.</summary>
     public HashSet<string> OccupiedAsWhole { get; } = new(StringComparer.Ordinal);

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Analytics.Actors.Core.Charging.Reliability;
+using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tool.Suggest;
@@ -30,20 +31,20 @@ internal sealed partial class StatusValues
         {
             var sign = entry.LastIndexOf('=');
             if (sign <= 0 || !Standard.TryGetValue(FieldNameHints.Plain(entry[(sign + 1)..]), out var state))
-            {
-                throw new BadArgumentsException($"--status-map {entry}: Write VALUE=STATE. The states are "
-                    + $"{string.Join(", ", Totals.States.Select(ReliabilityJson.NameOf))}.");
-            }
+                throw new BadArgumentsException($"--status-map {entry}: Write VALUE=STATE. The states are {StateNames}.");
 
             mapped[entry[..sign].Trim()] = state;
+            mapped.TryAdd(Numbering.KeyOf(entry[..sign].Trim()), state);
         }
     }
+
+    public static string StateNames => string.Join(", ", Totals.States.Select(ReliabilityJson.NameOf));
 
     /// <summary>Returns null for a value that is neither mapped nor standard.</summary>
     public Availability? StateOf(string cell)
     {
         if (mapped.TryGetValue(cell, out var state) || Standard.TryGetValue(FieldNameHints.Plain(cell), out state)) return state;
-        return null;
+        return mapped.Count > 0 && mapped.TryGetValue(Numbering.KeyOf(cell), out state) ? state : null;
     }
 
     /// <summary>Returns the status in a text such as <c>Info= / Status=Available</c>, or else the whole cell.</summary>

@@ -122,6 +122,8 @@ internal sealed class SessionFile : IDisposable
             rows.Doubts.Add(FormattableString.Invariant($"The columns were chosen from the last {last.Count:N0} of {count:N0} rows."));
         rows.Doubts.AddRange(SessionChecks.TimeDoubts(layout).Concat(SessionChecks.EnergyDoubts(layout)));
         var offsets = PipelineZone.OfOffsets(layout.Span.Start.Columns.SelectMany(column => column.Values));
+        if (offsets is not null && count > last.Count)
+            offsets = PipelineZone.OfOffsets(Records.Select(RowOf).SelectMany(row => layout.Span.Start.Columns.Select(column => column.TextOf(row) ?? "")));
         return new FoundSessions(layout, [.. last], Selection, layout.NamedZone ?? Zone ?? offsets);
     }
 

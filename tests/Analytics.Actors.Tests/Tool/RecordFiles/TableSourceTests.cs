@@ -241,7 +241,7 @@ public sealed class TableSourceTests : IDisposable
     }
 
     // The styles 1 to 3 are Excel's built-in formats for a date, a time of day and a duration.
-    internal static byte[] Workbook(object[][]? data = null)
+    internal static byte[] Workbook(object[][]? data = null, object[][]? notes = null, string first = "Notes", string second = "Data")
     {
         const string Main = "xmlns=\"http://schemas.openxmlformats.org/spreadsheetml/2006/main\"";
         const string Relations = "http://schemas.openxmlformats.org/officeDocument/2006/relationships";
@@ -249,7 +249,8 @@ public sealed class TableSourceTests : IDisposable
         using (var archive = new ZipArchive(bytes, ZipArchiveMode.Create))
         {
             Add("xl/workbook.xml", $"""
-                <workbook {Main} xmlns:r="{Relations}"><sheets><sheet name="Notes" sheetId="1" r:id="r1"/><sheet name="Data" sheetId="2" r:id="r2"/></sheets></workbook>
+                <workbook {Main} xmlns:r="{Relations}"><sheets>
+                <sheet name="{first}" sheetId="1" r:id="r1"/><sheet name="{second}" sheetId="2" r:id="r2"/></sheets></workbook>
                 """);
             Add("xl/_rels/workbook.xml.rels", $"""
                 <Relationships xmlns="http://schemas.openxmlformats.org/package/2006/relationships">
@@ -258,7 +259,7 @@ public sealed class TableSourceTests : IDisposable
                 <Relationship Id="r3" Type="{Relations}/styles" Target="styles.xml"/></Relationships>
                 """);
             Add("xl/styles.xml", $"""<styleSheet {Main}><cellXfs><xf numFmtId="0"/><xf numFmtId="14"/><xf numFmtId="20"/><xf numFmtId="46"/></cellXfs></styleSheet>""");
-            Add("xl/worksheets/sheet1.xml", Sheet([["Read me"]]));
+            Add("xl/worksheets/sheet1.xml", Sheet(notes ?? [["Read me"]]));
             Add("xl/worksheets/sheet2.xml", Sheet(data ??
                 [["Export"], [], ["id", "day", "at", "length", "kwh"], ["007", (1, 45304.0), (2, 8.5 / 24), (3, 1.5), (0, 1.234)], [(0, 12.0), (1, 45304.75), "", "", (0, 8.0)]]));
 

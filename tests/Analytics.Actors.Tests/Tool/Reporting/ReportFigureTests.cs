@@ -38,9 +38,10 @@ public sealed class ReportFigureTests : IDisposable
                        "minutes": {"available": 378, "occupied": 62, "faulted": 60, "unavailable": 0, "offline": 100, "unknown": 0}}],
              "chargers": [{"station": "A", "offlineAfterMinutes": 22, "offlineAfterSource": "announced", "warnings": []}],
              "outages": [{"station": "A", "gun": "1", "start": "2025-11-03T03:20:00Z", "end": "2025-11-03T05:00:00Z", "minutes": 100,
-                          "cause": "offline", "causes": ["offline"], "errorCodes": []},
+                          "cause": "offline", "causes": ["offline"], "errorCodes": [], "excludedMinutes": 0},
                          {"station": "A", "gun": "1", "start": "2025-11-03T09:00:00Z", "end": null, "minutes": 60,
-                          "cause": "faulted", "causes": ["faulted"], "errorCodes": ["GroundFailure"]}],
+                          "cause": "faulted", "causes": ["faulted"], "errorCodes": ["GroundFailure"], "excludedMinutes": 0}],
+             "excludedPeriods": [],
              "warnings": []}
             """)!;
         (await ReportAsync(log)).ToJsonString().ShouldBe(expected.ToJsonString());

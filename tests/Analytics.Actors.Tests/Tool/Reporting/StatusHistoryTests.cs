@@ -48,7 +48,15 @@ public sealed class StatusHistoryTests : IDisposable
 
     [Theory]
     [InlineData("A,1,@09:30,Available|A,1,@08:00,Available|A,1,@09:00,Faulted|A,1,@08:00,Available", Hour, "")]
-    [InlineData("A,1,@08:00,Available|A,1,@09:00,Available|A,1,@09:00,Faulted|A,1,@09:30,Available", Hour, "")]
+    [InlineData("A,1,@08:00,Available|A,1,@09:00,Available|A,1,@09:00,Faulted|A,1,@09:30,Available", Hour, "same-time")]
+    [InlineData("A,01,@08:00,Available|A,1,@09:00,Faulted|A,1.0,@09:30,Available", "A/01 available=60 faulted=30", "")]
+    [InlineData("A,00,@08:00,Charging|A,01,@08:00,Available|A,00,@09:00,Faulted|A,01,@09:30,Available", "A/00 occupied=60 faulted=30, A/01 available=90", "")]
+    [InlineData("A,00,@08:00,Available|A,01,@08:00,Available|A,01,@09:00,Available", "A/00 available=60, A/01 available=60", "connector-zero")]
+    [InlineData("A,0,@08:00,Faulted|A,1,@08:00,Available|B,0,@08:00,Charging|B,0,@09:00,Available", "A/1 faulted=60, B/1 occupied=60", "connector-zero")]
+    [InlineData("A,1,17/06/2025 08.00,Available|A,1,17/06/2025 9h00,Faulted|A,1,17.06.2025 09:30 Uhr,Available", Hour, "")]
+    [InlineData("A,1,06.17.2025 08:00,Available|A,1,06.17.2025 09:00,Faulted|A,1,06.17.2025 09:30,Available", Hour, "")]
+    [InlineData("A,1,06.07.25 23:00,Available|A,1,06.08.25 00:00,Faulted|A,1,06.08.2025 00:30,Available", Hour, "", "--date-order", "month-first")]
+    [InlineData("A,1,@08:00,2.0|A,1,@09:00,4.0|A,1,@09:30,2", Hour, "", "--status-map", "2=available,4=faulted")]
     [InlineData("A,1,@09:30,Available|A,1,@09:00,Faulted|A,1,@09:00,Available|A,1,@08:00,Available", Hour, "same-time")]
     [InlineData("A,1,@10:00+02:00,Available|A,1,@09:00Z,OUTOFORDER|A,1,@04:30-05:00,Available", Hour, "")]
     [InlineData("A,1,@08:00,Available|A,0,@09:00,Faulted|A,1,@09:10,Available|A,0,@09:30,Available", Hour, "")]
@@ -191,6 +199,11 @@ public sealed class StatusHistoryTests : IDisposable
     [InlineData("x,time,status|A,@08:00,Available|A,@09:00,Faulted", "Pass --station COLUMN")]
     [InlineData("charger,start,end,status|A,@08:00,@08:30,Faulted|A,@10:00,@10:10,Faulted", "t.csv")]
     [InlineData(Header + "A,1,01/02/2025 08:00,Available|A,1,01/02/2025 09:00,Faulted", "--date-order")]
+    [InlineData(Header + "A,1,@08:00,2|A,1,@09:00,4", "--status-map \"2=available\"")]
+    [InlineData(Header + "A,1,@08:00,Frei|A,1,@09:00,Belegt", "\"Frei\", \"Belegt\"")]
+    [InlineData(Header, "has only a header and no rows")]
+    [InlineData(Header, "has only a header and no rows", "--status", "status")]
+    [InlineData("""{"data":[{"id":"L","last_updated":"2025-06-17T09:00:00Z","evses":[{"uid":"1","status":"AVAILABLE"}]}]}""", "needs a history of statuses")]
     [InlineData(Header + "A,1,@08:00,Available", "no column with this name", "--status", "x")]
     [InlineData(Header + "A,1,@08:00,Available", "Write VALUE=STATE", "--status-map", "x=broken")]
     [InlineData(Header + "A,1,@08:00,Available", "does not apply", "--offline-after", "1h")]
@@ -207,6 +220,44 @@ public sealed class StatusHistoryTests : IDisposable
     public async Task The_chargers_of_a_site_stay_apart() => Minutes(await ReportLog.JsonAsync(
             "--records", Csv("site,name,time,status|S,A,@08:00,Faulted|S,B,@08:00,Available|S,A,@09:00,Available|S,B,@09:00,Faulted")))
         .ShouldMatch("A/. faulted=60, .*B/. available=60$");
+
+    [Theory]
+    [InlineData("station_id,time,status,id", "", "S/a available=90, S/b faulted=90", "")]
+    [InlineData("station_id,time,status,side", "", "S/a available=90, S/b faulted=90", "")]
+    [InlineData("station_id,time,status,uid,connector", ",1", "S/a/1 available=90, S/b/1 faulted=90", "")]
+    [InlineData("station_id,time,status,x", "", "S/1 faulted=90", "pass --gun \"x\"")]
+    public async Task A_column_that_explains_rows_with_the_same_time_is_used_or_named(string header, string more, string minutes, string warning)
+    {
+        var rows = ((string[])["08:00", "08:10", "09:30"]).Select(time => $"|S,@{time},Available,a{more}|S,@{time},Faulted,b{more}");
+        var report = await ReportLog.JsonAsync("--records", Csv(header + string.Concat(rows)));
+        Minutes(report).ShouldBe(minutes);
+        string.Join('\n', report["warnings"]!.AsArray().Skip(1)).ShouldMatch(warning.Length == 0 ? "^$" : warning);
+    }
+
+    [Fact]
+    public async Task An_unused_id_is_named_even_without_rows_of_the_same_time() => (await ReportLog.JsonAsync("--records", Csv(
+            "station_id,id,time,status|S,a,@08:00,Available|S,b,@08:05,Faulted|S,a,@09:00,Charging|S,b,@09:30,Available")))["warnings"]!
+        .AsArray().ShouldContain(warning => ((string)warning!).Contains("pass --gun \"id\""));
+
+    [Theory]
+    [InlineData("A,00:00,Available|B,00:00,Available|A,02:15,Faulted|B,02:50,Charging|B,02:20,Available|A,02:40,Available|B,05:00,Charging", 85, "")]
+    [InlineData("B,05:00,Charging|A,02:40,Available|B,02:20,Available|B,02:50,Charging|A,02:15,Faulted|B,00:00,Available|A,00:00,Available", 85, "")]
+    [InlineData("A,00:00,Available|B,00:00,Available|B,02:50,Charging|A,02:15,Faulted|A,05:00,Available", 165, "")]
+    [InlineData("A,00:00,Available|A,02:15,Faulted|A,02:40,Available|A,05:00,Charging", 25, "uncertain-zone")]
+    public async Task The_order_of_the_whole_file_resolves_the_repeated_hour(string rows, int faulted, string warnings)
+    {
+        var table = Csv("charger,time,status|" + rows.Replace(",0", ",2025-10-26 0", StringComparison.Ordinal));
+        var report = await ReportLog.JsonAsync("--records", table, "--time-zone", "Europe/Berlin");
+        ((int)report["guns"]![0]!["minutes"]!["faulted"]!, Kinds(report)).ShouldBe((faulted, warnings));
+    }
+
+    [Fact]
+    public async Task The_offsets_of_all_files_decide_the_time_zone()
+    {
+        var summer = Csv(Header + "A,1,2025-10-20 08:00+02:00,Available|A,1,2025-10-21 08:00+02:00,Charging");
+        var winter = Csv(Header + "A,1,2025-10-28 09:00+01:00,Faulted|A,1,2025-10-28 11:00+01:00,Available", "winter.csv");
+        ((string?)(await ReportLog.JsonAsync("--records", summer, winter))["timeZone"]).ShouldBe("Europe/Berlin");
+    }
 
     [Fact]
     public async Task A_table_of_current_statuses_raises_a_warning() =>

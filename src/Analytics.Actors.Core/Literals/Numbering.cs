@@ -1,0 +1,13 @@
+namespace Analytics.Actors.Core.Literals;
+
+/// <summary>Compares the numbers that identify things in tables.</summary>
+/// <remarks>People pad them with zeros, and pandas writes 1 as 1.0 if its column has empty cells.</remarks>
+internal static class Numbering
+{
+    public static string WithoutFraction(string cell) =>
+        cell is [_, .., '.', '0'] && !cell.AsSpan(0, cell.Length - 2).ContainsAnyExceptInRange('0', '9') ? cell[..^2] : cell;
+
+    /// <summary>Returns the same text for all spellings of a whole number. Other text stays unchanged.</summary>
+    public static string KeyOf(string cell) => WithoutFraction(cell) is ['0', _, ..] and var padded && !padded.AsSpan().ContainsAnyExceptInRange('0', '9')
+        ? padded[..^1].TrimStart('0') + padded[^1] : WithoutFraction(cell);
+}
