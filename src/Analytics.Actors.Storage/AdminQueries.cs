@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
@@ -70,6 +71,8 @@ internal static class AdminQueries
         session.Add(
             "UPDATE shard SET epoch = $1, patch_epoch = NULL, call_epoch = NULL", Renewals.EpochAbove(shards.Max(shard => shard.Epoch), DateTimeOffset.UtcNow));
         session.Add("UPDATE store SET store_id = $1", after);
+        // A backup has the rows of the nodes that were running, which would count as crashed.
+        if (!force) session.Add($"UPDATE cluster_node SET state = {(int)NodeState.Left} WHERE state <> {(int)NodeState.Down}");
         return new StoreRenewal(before, after, shardCount, warnings);
     }
 

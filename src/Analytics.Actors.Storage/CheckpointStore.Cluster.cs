@@ -46,10 +46,8 @@ partial class CheckpointStore
     public ValueTask SaveActivityAsync(string session, IReadOnlyList<(long StartMs, string Counters)> steps, long keptFromMs, CancellationToken cancellation) =>
         ChangeAsync(opened => NodeQueries.SaveActivity(opened, session, steps, keptFromMs), cancellation);
 
-    /// <summary>Reads the counters of all processes apart from the given sessions.</summary>
-    public ValueTask<List<string>> ReadActivityAsync(IEnumerable<string> except, long fromMs, CancellationToken cancellation) => QueryAsync(
-        session => session.ReadAsync(
-            "SELECT counters FROM node_activity WHERE start_ms >= $1 AND replace($2, session, '') = $2", row => row.Text(0), fromMs, string.Join(' ', except)),
+    public ValueTask<List<(string Session, string Counters)>> ReadActivityAsync(long fromMs, CancellationToken cancellation) => QueryAsync(
+        session => session.ReadAsync("SELECT session, counters FROM node_activity WHERE start_ms >= $1", row => (row.Text(0), row.Text(1)), fromMs),
         cancellation);
 
     public ValueTask<string> FoundAsync(string session, string cluster, CancellationToken cancellation) =>

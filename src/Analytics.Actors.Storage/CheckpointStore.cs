@@ -230,8 +230,9 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
             row => new Epoch(row.Integer(0)), shard.Value, owner, above.Value);
         // Read last, under the lock on the shard's row, because a store renewal changes every shard row.
         var store = session.Query("SELECT store_id, shard_count FROM store", row => (row.Text(0), (int)row.Integer(1)));
-        await CheckConfigurationAsync(session).ConfigureAwait(false);
+        await session.SendAsync().ConfigureAwait(false);
         StoreChecks.RequireSameStore(session.Location, (storeId, shardCount), store.Single());
+        await CheckConfigurationAsync(session).ConfigureAwait(false);
         return (epoch.Single(), released.Single());
     }
 

@@ -311,6 +311,9 @@ internal sealed class CommitOutcomeUnknownException(string message, Exception? i
 /// <summary>The store is incompatible with this node, for example because of its shard count or a newer schema. The message says how to fix it.</summary>
 internal sealed class StoreRefusedException(string message) : Exception(message)
 {
+    /// <summary>True if the cause is that the database has lost commits.</summary>
+    public bool HasLostCommits { get; init; }
+
     /// <param name="database">The name of the database in messages.</param>
     public static StoreRefusedException ShardCountMismatch(string database, int stored, int given) => new(
         $"The node is configured for {given} shards, but {database} has {stored} shards. Set \"shards\" to {stored} in the node configuration, "

@@ -32,6 +32,9 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
     // A node remains trusted for this long after its last heartbeat, so it can reach its peers during a short store outage.
     private const int KnownForMs = 60_000;
 
+    // The row of a crashed node stays, and each new reporter finds it again.
+    private const int RecentLossMs = 600_000;
+
     private const int MaxUntrusted = 100;
 
     private const int EventsWaitingMax = 1_000;
@@ -75,7 +78,7 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
     /// <summary>Raised after each heartbeat that the store has accepted.</summary>
     public event Action? HeartbeatStored;
 
-    /// <summary>Raised on one node of the cluster for each process that has stopped sending heartbeats.</summary>
+    /// <summary>Raised on one node of the cluster for each process that has recently stopped sending heartbeats.</summary>
     public event Action<NodeRow>? Vanished;
 
     /// <summary>The store, for reading events and shard owners. The node writes its own events through <see cref="Report"/>.</summary>
@@ -374,7 +377,7 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
         foreach (var row in vanished)
         {
             loggedVanished.Add(row.Entry.Session);
-            Vanished?.Invoke(row);
+            if (row.AgeMs < RecentLossMs) Vanished?.Invoke(row);
             var last = events.LastOrDefault(stored => stored.Event.Node == row.Entry.Node
                 && stored.Event.Kind is "joined" or "vanished" or "left" or "down");
             if (last?.Event.Kind == "vanished") continue;

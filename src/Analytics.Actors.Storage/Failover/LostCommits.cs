@@ -7,8 +7,6 @@ internal static class LostCommits
 {
     private const string Remedy = "Stop all nodes, run \"analytics store renew\", and start the nodes again.";
 
-    private const string ReadAgain = "To rebuild their windows, read the records again with \"analytics positions set\".";
-
     public static string Checkpoints(ShardId shard, long seen, long stored) =>
         $"The database has lost commits: shard {shard} is at checkpoint {stored}, but checkpoint {seen} was committed. The shard repeats its work from "
         + $"checkpoint {stored} and reuses sequence numbers, so consumers that deduplicate can discard new uploads. {Remedy}";
@@ -19,9 +17,9 @@ internal static class LostCommits
 
     public static string RepairedLog(ShardId shard) =>
         $"The change log of shard {shard} was repaired. An earlier release had continued it after a database failover. Stations that were loaded after the "
-        + $"failover may lack the changes of the minute before it. {ReadAgain}";
+        + "failover may lack the changes of the minute before it.";
 
     public static string Stations(ShardId shard, long counted, long stored) =>
-        $"Shard {shard} counts {counted} stations, but has stored data of only {stored}. The others either have no data, or an earlier release lost "
-        + $"their data in a database failover. {ReadAgain}";
+        $"Shard {shard} counts {counted} stations, but has stored data of only {stored}. That is normal if their data has expired (ttl). If it has not, "
+        + "and a standby was promoted under release 0.7 or earlier, their data was lost. Read their records again with \"analytics positions set\".";
 }

@@ -53,7 +53,7 @@ internal sealed class SeenCommits
         lock (gate)
         {
             if (stored < seen) refusal ??= LostCommits.Configuration(database, seen, stored);
-            if (refusal is not null) throw new StoreRefusedException(refusal);
+            if (refusal is not null) throw new StoreRefusedException(refusal) { HasLostCommits = true };
         }
     }
 }

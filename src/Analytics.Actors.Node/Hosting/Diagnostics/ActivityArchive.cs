@@ -13,7 +13,7 @@ internal sealed class ActivityArchive(RecentActivity activity, CheckpointStore s
     private readonly Lock gate = new();
     private HashSet<ActivityBucket> saved = [];
     private Task saving = Task.CompletedTask;
-    private volatile List<string> lastRead = [];
+    private volatile List<(string Session, string Counters)> lastRead = [];
 
     private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
 
@@ -26,12 +26,12 @@ internal sealed class ActivityArchive(RecentActivity activity, CheckpointStore s
     /// <summary>Stores the last steps of a node that stops. It waits only briefly for the store.</summary>
     public Task FlushAsync() => Task.WhenAny(Save().ContinueWith(_ => Save(), TaskScheduler.Default).Unwrap(), Task.Delay(Limit, time));
 
-    /// <summary>Returns the steps of all other processes than the given ones. While the store is unavailable, it returns the last result.</summary>
+    /// <summary>Returns the steps of all other processes than the given ones. While the store is unavailable, it uses the last read.</summary>
     public async Task<IEnumerable<JsonObject>> ReadAsync(IEnumerable<string> except)
     {
         try
         {
-            lastRead = await store.ReadActivityAsync([session, .. except], NowMs - RecentActivity.KeptMs + 1, CancellationToken.None).AsTask()
+            lastRead = await store.ReadActivityAsync(NowMs - RecentActivity.KeptMs + 1, CancellationToken.None).AsTask()
                 .WaitAsync(Limit, time).ConfigureAwait(false);
         }
         catch (Exception unavailable) when (unavailable is StoreUnavailableException or TimeoutException)
@@ -39,7 +39,8 @@ internal sealed class ActivityArchive(RecentActivity activity, CheckpointStore s
             // The health report shows the outage.
         }
 
-        return lastRead.Select(counters => JsonNode.Parse(counters)!.AsObject());
+        HashSet<string> known = [session, .. except];
+        return lastRead.Where(step => !known.Contains(step.Session)).Select(step => JsonNode.Parse(step.Counters)!.AsObject());
     }
 
     private async Task SaveAsync()

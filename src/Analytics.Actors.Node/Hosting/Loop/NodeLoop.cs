@@ -352,6 +352,7 @@ internal sealed class NodeLoop
         {
             // The store has a new id or has lost a configuration version, but this process still uses the old one. Only a restart fixes that.
             observer.TookOver(shard, refused.Message);
+            if (refused.HasLostCommits) observer.CommitsLost(refused.Message);
             refusal = refused;
             mailbox.Post(new TimePassed());
         }

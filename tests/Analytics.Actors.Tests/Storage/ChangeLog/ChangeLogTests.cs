@@ -363,6 +363,16 @@ public sealed class ChangeLogTests(PostgreSqlServer server) : IClassFixture<Post
         else warnings.ShouldHaveSingleItem().ShouldStartWith(warning);
     }
 
+    [Fact]
+    public async Task After_a_renewal_the_nodes_of_the_backup_count_as_stopped()
+    {
+        var running = await OpenAsync();
+        await running.RegisterAsync(Node("node"), default);
+        await running.DisposeAsync();
+        await Connect().RenewAsync(force: false, default);
+        (await (await OpenAsync()).ReadNodesAsync(default)).ShouldHaveSingleItem().Entry.State.ShouldBe(NodeState.Left);
+    }
+
     public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync()

@@ -103,7 +103,7 @@ public sealed class FailoverTests : IClassFixture<PostgreSqlServer>, IAsyncLifet
         (await Should.ThrowAsync<StoreRefusedException>(() => store.ReadConfigurationNumberAsync(default).AsTask()))
             .Message.ShouldContain("has configuration version 1, but version 2 was committed");
         await store.ApplyConfigurationAsync(new ConfigurationChange(1, "{  }", "a", 0, "", Reroutes: false), default);
-        await Should.ThrowAsync<StoreRefusedException>(() => store.TakeOverAsync(Zero, "a", default).AsTask());
+        (await Should.ThrowAsync<StoreRefusedException>(() => store.TakeOverAsync(Zero, "a", default).AsTask())).HasLostCommits.ShouldBeTrue();
         (await (await OpenAsync()).TakeOverAsync(Zero, "a", default)).Loss.ShouldBeNull();
     }
 
