@@ -8,6 +8,11 @@ internal static class Numbering
         cell is [_, .., '.', '0'] && !cell.AsSpan(0, cell.Length - 2).ContainsAnyExceptInRange('0', '9') ? cell[..^2] : cell;
 
     /// <summary>Returns the same text for all spellings of a whole number. Other text stays unchanged.</summary>
-    public static string KeyOf(string cell) => WithoutFraction(cell) is ['0', _, ..] and var padded && !padded.AsSpan().ContainsAnyExceptInRange('0', '9')
-        ? padded[..^1].TrimStart('0') + padded[^1] : WithoutFraction(cell);
+    public static string KeyOf(string cell)
+    {
+        var text = cell.AsSpan().ContainsAnyInRange('０', '９')
+            ? string.Concat(cell.Select(sign => sign is >= '０' and <= '９' ? (char)(sign - '０' + '0') : sign)) : cell;
+        var number = WithoutFraction(text);
+        return number is ['0', _, ..] && !number.AsSpan().ContainsAnyExceptInRange('0', '9') ? number[..^1].TrimStart('0') + number[^1] : number;
+    }
 }

@@ -11,6 +11,9 @@ namespace Analytics.Actors.Tool.RecordFiles;
 /// <param name="hasUniqueTimes">True if a series has at most one row per time, so that an equal time is the other occurrence.</param>
 internal sealed class RepeatedHour(LocalClock zone, bool hasUniqueTimes) : IDisposable
 {
+    // Rows of different series are often stored a little out of order.
+    private const long DisorderMs = 5 * MinuteMs;
+
     private readonly RecordSorter held = new();
     private readonly List<long> times = [];
     private readonly Dictionary<(string Series, long Day), List<int>> bySeries = [];
@@ -82,7 +85,7 @@ internal sealed class RepeatedHour(LocalClock zone, bool hasUniqueTimes) : IDisp
     {
         if (risesOutside && fallsOutside) return null;
         if (isReversed) rows.Reverse();
-        return rows.Skip(1).Where((row, index) => times[row] < times[rows[index]]).ToList() is [var only] ? only : null;
+        return rows.Skip(1).Where((row, index) => times[row] < times[rows[index]] - DisorderMs).ToList() is [var only] ? only : null;
     }
 
     private long SecondOf(long timeMs) => zone.ToUtcCandidates(zone.ToLocalMs(timeMs)).SecondMs;

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Analytics.Actors.Core.Literals;
 using static System.FormattableString;
 
 namespace Analytics.Actors.Tool.RecordFiles;
@@ -41,16 +42,17 @@ internal sealed class StationSpellings
         if (byPlainForm.TryAdd(plain, station)) return;
         count++;
         var earlier = byPlainForm[plain];
-        var difference = earlier.Equals(station, StringComparison.OrdinalIgnoreCase) ? "letter case" : "spaces, accents, Unicode form or a final period";
+        var difference = earlier.Equals(station, StringComparison.OrdinalIgnoreCase) ? "letter case" : "spaces, accents, Unicode form or punctuation";
         Example ??= $"\"{TableColumn.Shorten(station)}\" {place()} differs from \"{TableColumn.Shorten(earlier)}\" only in {difference}.";
     }
 
     private static string PlainForm(string station)
     {
         var plain = new StringBuilder(station.Length);
-        foreach (var sign in station.TrimEnd('.').ToUpperInvariant())
+        foreach (var sign in Numbering.WithoutFraction(station).TrimEnd('.').ToUpperInvariant())
         {
-            if (char.IsWhiteSpace(sign) || char.GetUnicodeCategory(sign) == UnicodeCategory.Format) continue;
+            // The separators of an EVSE id are optional.
+            if (sign == '*' || char.IsWhiteSpace(sign) || char.GetUnicodeCategory(sign) == UnicodeCategory.Format) continue;
             if (sign is (>= '\u0300' and <= '\u036F') or '\u3099' or '\u309A') continue;
             if (sign is >= '\uAC00' and <= '\uD7A3') AppendJamo(plain, sign - '\uAC00');
             else if (sign is >= '！' and <= '～') plain.Append((char)(sign - '！' + '!'));

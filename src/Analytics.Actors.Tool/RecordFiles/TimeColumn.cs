@@ -16,7 +16,7 @@ internal sealed partial class TimeColumn(bool? givenDayFirst)
     private (long Line, string Value)? monthFirst;
     private (long Line, string Value)? undecided;
 
-    // A date with points begins with the day unless the column shows otherwise. Its evidence concerns only the other dates with points.
+    // A date with points begins with the day, unless the user or the other dates of the column say otherwise.
     private (long Line, string Value)? pointedDayFirst, pointedMonthFirst;
 
     /// <summary>True if a cell is a time with a plausible year, or a placeholder for a time.</summary>
@@ -29,15 +29,20 @@ internal sealed partial class TimeColumn(bool? givenDayFirst)
 
     /// <summary>The reason why the order of day and month is unknown, or null if the order is known or not needed.</summary>
     public (long Line, string Text)? Problem =>
-        (dayFirst ?? (pointedMonthFirst is null ? null : pointedDayFirst)) is { } day && monthFirst is { } month
+        dayFirst is { } day && monthFirst is { } month
             ? (day.Line, $"\"{day.Value}\" begins with the day, but \"{month.Value}\" in line {month.Line} begins with the month. "
                 + "Write all dates as yyyy-MM-dd.")
+        : IsDayFirst is null && pointedDayFirst is null && pointedMonthFirst is { } pointed
+            ? (pointed.Line, $"\"{pointed.Value}\" begins with the month, but dates with points usually begin with the day. "
+                + "Pass --date-order month-first, or --date-order day-first if this date is wrong.")
         : IsDayFirst is null && undecided is { } first
             ? (first.Line, $"the date \"{first.Value}\" is ambiguous, and no other row shows whether the day or the month comes first. "
                 + "Pass --date-order day-first or --date-order month-first.")
         : null;
 
     public static bool LooksLikeTime(string cell) => ParseLocal(cell, true, out _) || ParseLocal(cell, false, out _) || ShortYear().IsMatch(cell);
+
+    public static bool IsSerialDay(string cell) => SerialDay().IsMatch(cell);
 
     /// <summary>Returns true for a date such as <c>04.11.2025</c>, which nodes always read with the day first.</summary>
     public static bool HasPoints(string cell) => cell is [_, '.', ..] or [_, _, '.', ..] && PointedDate().IsMatch(cell);
@@ -58,7 +63,7 @@ internal sealed partial class TimeColumn(bool? givenDayFirst)
         : isDayFirst
             ? "The rows do not show whether the day or the month comes first. Pass --date-order day-first or month-first, or write yyyy-MM-dd."
         : ShortYear().IsMatch(cell) ? "Its year has two digits. Pass --date-order day-first or --date-order month-first, or write the year with four digits."
-        : SerialDay().IsMatch(cell) ? "It looks like the day number of a spreadsheet. Format the column as yyyy-mm-dd hh:mm:ss and save the file again."
+        : IsSerialDay(cell) ? "It looks like the day number of a spreadsheet. Format the column as yyyy-mm-dd hh:mm:ss and save the file again."
         : $"Use {EventTime.Form}.";
 
     /// <summary>Takes the evidence of a cell. Returns false if the cell is not a time.</summary>
@@ -69,21 +74,10 @@ internal sealed partial class TimeColumn(bool? givenDayFirst)
         if (!hasPoints && Parse(cell, null, out var time)) return Note(time, cell, line);
         var (asDayFirst, asMonthFirst) = (ParseLocal(cell, true, out var one), ParseLocal(cell, false, out var other));
         if (!asDayFirst && !asMonthFirst) return false;
-        if (!asDayFirst) monthFirst ??= (line, cell);
-        if (hasPoints)
-        {
-            if (!asDayFirst) pointedMonthFirst ??= (line, cell);
-            if (!asMonthFirst) pointedDayFirst ??= (line, cell);
-        }
-        else if (!asMonthFirst)
-        {
-            dayFirst ??= (line, cell);
-        }
-        else if (asDayFirst && one != other)
-        {
-            undecided ??= (line, cell);
-        }
-
+        if (!asMonthFirst) (hasPoints ? ref pointedDayFirst : ref dayFirst) ??= (line, cell);
+        else if (!asDayFirst) (hasPoints ? ref pointedMonthFirst : ref monthFirst) ??= (line, cell);
+        else if (one != other && !hasPoints) undecided ??= (line, cell);
+        if (hasPoints && !asDayFirst && pointedDayFirst is not null) return false;
         return Note(asDayFirst ? one : other, cell, line);
     }
 

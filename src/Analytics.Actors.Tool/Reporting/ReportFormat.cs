@@ -51,6 +51,15 @@ internal static class ReportFormat
     public static double? UptimeChange(ReportHalves halves, bool isAdjusted) =>
         100 * (isAdjusted ? AdjustedUptime(halves.Second, 4) - AdjustedUptime(halves.First, 4) : Uptime(halves.Second, 4) - Uptime(halves.First, 4));
 
+    /// <summary>Shows how the adjusted uptime of the fleet follows from its times, so that a reader can check it.</summary>
+    public static string Calculation(FleetReport report)
+    {
+        var time = report.Fleet.Adjusted;
+        return FormattableString.Invariant($"Adjusted uptime = 1 - ({Minutes(time.DownMs + time.ExcludedMs):#,0.##} down - {Minutes(time.ExcludedMs):#,0.##} ")
+            + FormattableString.Invariant($"excluded) / {Minutes(time.CountedMs):#,0.##} counted minutes = {AdjustedUptimeText(report.Fleet)}. ")
+            + "If periods overlap, each row shows the shared time.";
+    }
+
     public static string Points(double? change) => change is null ? "-" : FormattableString.Invariant($"{change:+0.00;-0.00;0.00} points");
 
     /// <summary>Returns the name of a figure that excluded periods and the rule do not affect. It says so if the report has adjusted figures.</summary>

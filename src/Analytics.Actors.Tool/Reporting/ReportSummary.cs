@@ -60,6 +60,7 @@ internal static class ReportSummary
                 Local(applied.Period.Time.FromMs, report.Zone), applied.UntilMs is { } untilMs ? Local(untilMs, report.Zone) : "-", applied.Scope,
                 Duration(applied.ExcludedMs), applied.Period.Reason ?? "-",
             ]));
+        if (report.Excluded.Count > 0) output.WriteLine(Calculation(report));
 
         List<string> lines = [];
         var failures = Totals.Failures.Where(failure => report.Fleet.CountOf(failure) > 0).OrderByDescending(report.Fleet.CountOf)

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tool.Suggest.Sessions;
@@ -19,6 +20,9 @@ internal sealed class SessionReport(SessionLayout layout, LocalClock zone, Local
 
     private readonly SessionSet sessions = new(layout);
 
+    // The first spelling of each connector of a station.
+    private readonly Dictionary<(string? Station, string Key), string> spellings = [];
+
     /// <summary>Takes the rows of a file. A session that is already known counts once, as it does in a pipeline.</summary>
     public void Add(SessionFile file, CancellationToken cancellation)
     {
@@ -35,6 +39,8 @@ internal sealed class SessionReport(SessionLayout layout, LocalClock zone, Local
             cancellation.ThrowIfCancellationRequested();
             var row = file.RowOf(record);
             var session = SessionCells.Of(layout, row, record.Line).In(rowZone) with { Cost = costs?.Read(row) };
+            if (session.Gun is { } gun)
+                session = session with { Gun = CollectionsMarshal.GetValueRefOrAddDefault(spellings, (session.Station, Numbering.KeyOf(gun)), out _) ??= gun };
             var place = () => Invariant($"at {file.Name}:{record.Line}");
             if (sessions.Check(session, place)) sessions.Add(session, layout.Identity.HashOf(row), place);
         }

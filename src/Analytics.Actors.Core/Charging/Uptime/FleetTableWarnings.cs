@@ -54,7 +54,8 @@ internal static partial class FleetTableWarnings
     [GeneratedRegex(@"^(?:id|no|nr|#|index|unnamed: \d+)$|comment|note|remark|description|cause|ticket|author|reference|[ _]by$", AnyCase)]
     private static partial Regex RemarkName();
 
-    [GeneratedRegex("commission|install|retire|remov|service|activ|since|valid|start|end(?![a-z])|from|until|live|open|clos", AnyCase)]
+    [GeneratedRegex("commission|install|retire|remov|service|activ|since|valid|start|end(?![a-z])|from|until|live|open|clos"
+        + "|betrieb|stillgelegt|abbau|mise|baja|alta", AnyCase)]
     private static partial Regex ServiceName();
 
     [GeneratedRegex("(?:old|former|previous|prev)[ _-]?(?:id|charger|name)|replac|predecessor|successor", AnyCase)]

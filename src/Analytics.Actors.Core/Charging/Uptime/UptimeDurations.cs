@@ -32,7 +32,9 @@ public readonly struct UptimeDurations
     public long ObservedMs => upMs + UnknownMs + ExcludedMs + DownMs;
 
     /// <summary>From 0 to 1, or null if no time counts. An excluded outage stays in the denominator, as in the NEVI formula.</summary>
-    public double? Uptime => ObservedMs - unratedMs is > 0 and var countedMs ? (double)(countedMs - DownMs) / countedMs : null;
+    public double? Uptime => CountedMs > 0 ? (double)(CountedMs - DownMs) / CountedMs : null;
+
+    internal long CountedMs => ObservedMs - unratedMs;
 
     internal bool IsMostlyUnknown => UnknownMs > ObservedMs - UnknownMs;
 

@@ -204,7 +204,7 @@ internal sealed class ReportSource
         request.Notes.Add($"  --cost     {costs?.Column.Label ?? SessionChoices.None}");
         request.Notes.Add(ZoneNote(zone));
         var fleet = request.Fleet(null, zone);
-        var report = new SessionReport(found.Layout, zone.Zone, found.Layout.NamedZone?.Zone ?? zone.Zone, costs);
+        var report = new SessionReport(found.Layout, zone.Zone, found.Layout.RowZone ?? zone.Zone, costs);
         report.Add(rows, settings.Cancellation);
         foreach (var path in others)
         {
@@ -264,7 +264,7 @@ internal sealed class ReportSource
 
     private FleetReport Complete(Request request, FleetReport report, ReportFleet fleet)
     {
-        request.Notes.AddRange(fleet.Describe());
+        request.Notes.AddRange(fleet.Describe(report.HasStatuses));
         return fleet.AddTo(report with { GivenTarget = request.Parse.GetValue(uptimeTarget), Assumptions = request.Notes });
     }
 

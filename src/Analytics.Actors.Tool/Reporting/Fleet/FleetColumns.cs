@@ -22,14 +22,18 @@ internal static class FleetColumns
 
     private static readonly (string Name, string[] Words)[] Bounds = [(From, [From, "start", "begin"]), (Until, [Until, "to", "end", "stop"])];
 
+    // The words that may stand beside the one that names a filter.
+    private static readonly string[] FilterWords = ["id", "uid", "no", "nr", "number", "name", "code", "charge", "charging"];
+
     private static readonly string[] TimeWords = ["date", "time", "datetime", "timestamp", "day", "at"];
 
     public static List<int> ColumnsOf(List<string> names, params string[] wanted) =>
         [.. Enumerable.Range(0, names.Count).Where(index => wanted.Contains(names[index], StringComparer.OrdinalIgnoreCase))];
 
     /// <summary>Names the start and the end. Returns those that have a second column for the time of day, which loses its name.</summary>
+    /// <param name="hasPeriods">False for the table of chargers, in which a column such as "end date" is a label.</param>
     /// <param name="valuesOf">Returns the cells of a column that are not missing.</param>
-    public static List<(int Date, int Clock)> NameTimes(List<string> names, Func<int, List<string>> valuesOf)
+    public static List<(int Date, int Clock)> NameTimes(List<string> names, bool hasPeriods, Func<int, List<string>> valuesOf)
     {
         List<(int, int)> pairs = [];
         var all = Enumerable.Range(0, names.Count).ToList();
@@ -38,15 +42,16 @@ internal static class FleetColumns
         foreach (var (name, words) in Bounds)
         {
             var named = all.FindAll(index => FieldNameHints.Words(names[index]).Except(TimeWords).ToList() is [var word] && words.Contains(word));
-            if (ColumnsOf(names, name).Count == 0 && named.Except(clocks).Where(index => valuesOf(index).TrueForAll(IsDate)).ToList() is [var only])
-                names[only] = name;
-            if (ColumnsOf(names, name).Except(clocks).ToList() is not [var date]) continue;
-            var following = clocks.Where(index => index == date + 1 && !FieldNameHints.Words(names[index]).Except(TimeWords).Any());
-            if (named.Intersect(clocks).Union(following).ToList() is not [var clock]) continue;
-            pairs.Add((date, clock));
-            names[clock] = "";
+            var dates = named.Except(clocks).Where(index => valuesOf(index).TrueForAll(IsDate));
+            if (hasPeriods && ColumnsOf(names, name).Count == 0 && dates.ToList() is [var only]) names[only] = name;
+            if (ColumnsOf(names, name).Except(clocks).ToList() is [var date] && named.Intersect(clocks).ToList() is [var clock]) pairs.Add((date, clock));
         }
 
+        // A single column "time" may be a duration.
+        var bounds = ColumnsOf(names, From, Until);
+        if (pairs.Count == 0 && bounds.TrueForAll(date => clocks.Contains(date + 1) && !FieldNameHints.Words(names[date + 1]).Except(TimeWords).Any()))
+            pairs.AddRange(bounds.Select(date => (date, date + 1)));
+        foreach (var (_, clock) in pairs) names[clock] = "";
         return pairs;
 
         static bool IsDate(string cell) => TimeParts.ReadNumber(cell) is null && TimeColumn.LooksLikeTime(cell);
@@ -56,19 +61,24 @@ internal static class FleetColumns
     public static string? ClockOf(string cell) => TimeColumn.WithColons(cell) is var clock && TimeParts.IsTimeOfDay(clock) ? clock : null;
 
     /// <summary>Names the filters of the excluded periods. An EVSE is a connector if the table also names the charger.</summary>
-    public static void NamePeriodColumns(List<string> names)
+    /// <param name="isFilled">Returns true if every row has a value in a column. Beside such a charger, a location is only a remark.</param>
+    public static void NamePeriodColumns(List<string> names, Predicate<int> isFilled)
     {
+        // The refusal quotes the header as the file has it.
+        if (ColumnsOf(names, From).Count == 0) return;
         Rename(names, PeriodAliases);
         Name(Connector, hints => hints.HasFlag(Hint.Gun));
         Name(Charger, hints => hints.HasFlag(Hint.Charger), isEvse: false);
         Name(ColumnsOf(names, Charger).Count > 0 ? Connector : Charger, _ => true, isEvse: true);
+        if (ColumnsOf(names, Charger).Exists(isFilled)) return;
         Name(Site, hints => hints.HasFlag(Hint.Site));
         Name(ColumnsOf(names, Site).Count > 0 ? Charger : Site, hints => hints.HasFlag(Hint.Station));
 
         void Name(string name, Func<Hint, bool> fits, bool? isEvse = null)
         {
             var found = Enumerable.Range(0, names.Count).Except(ColumnsOf(names, Site, Charger, Connector))
-                .Where(index => SessionWords.Of(names[index]) is var hints && fits(hints) && (hints & (Hint.Property | Hint.Unrelated)) == 0)
+                .Where(index => fits(SessionWords.Of(names[index])) && FieldNameHints.Words(names[index]).Except(FilterWords).Count() <= 1
+                    && !FieldNameHints.Words(names[index]).Intersect(["device", "equipment"]).Any())
                 .Where(index => names[index].Contains("evse", StringComparison.OrdinalIgnoreCase) == isEvse || isEvse is null);
             if (ColumnsOf(names, name).Count == 0 && found.ToList() is [var column]) names[column] = name;
         }

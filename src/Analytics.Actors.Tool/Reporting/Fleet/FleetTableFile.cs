@@ -45,11 +45,7 @@ internal sealed partial class FleetTableFile
         var format = file.Format() is (FileFormat.Parquet or FileFormat.Workbook) and var binary ? binary : FileFormat.Csv;
         if (sheet is not null && format != FileFormat.Workbook)
             throw new BadArgumentsException($"{filePath} is not an Excel workbook, so it has no sheet. Remove \"#{sheet}\".");
-        var reading = settings with
-        {
-            Sheet = sheet, HasOptions = false,
-            FitsSheet = title => PeriodSheet().IsMatch(title) ? hasPeriods : !hasPeriods && ChargerSheet().IsMatch(title),
-        };
+        var reading = settings with { Sheet = sheet, HasOptions = false, FitsSheet = (hasPeriods ? PeriodSheet() : ChargerSheet()).IsMatch };
         var table = new FleetTableFile(
             file.Table(format, column => column.ToLowerInvariant() is Charger or Site or From or Until or Replaces, reading), settings.Cancellation);
         return table.Normalize(hasPeriods, settings);
@@ -57,13 +53,13 @@ internal sealed partial class FleetTableFile
 
     private TextTable Normalize(bool hasPeriods, FileSettings settings)
     {
-        var clocks = NameTimes(names, column => [.. CellsOf([column]).Select(cell => cell.Cells[column]).Where(cell => !TimeParts.IsMissing(cell))]);
-        if (hasPeriods) NamePeriodColumns(names);
+        var clocks = NameTimes(names, hasPeriods, ValuesOf);
+        if (hasPeriods) NamePeriodColumns(names, column => ValuesOf(column).Count == rows.Count);
         else NameChargerColumns(name, names);
 
         // Without its site or its charger, a period would apply to more connectors. Such a placeholder stays, and matches nothing.
         foreach (var (_, cells, column) in CellsOf([.. ColumnsOf(names, From, Until, Replaces, Connector), .. clocks.Select(pair => pair.Clock)]))
-            if (TimeParts.IsMissing(cells[column])) cells[column] = "";
+            if (IsNull(cells[column])) cells[column] = "";
         RequireWholeIds();
         foreach (var column in ColumnsOf(names, Charger, Replaces, Site)) RemoveFractions(column);
         NormalizeTimes(settings.IsDayFirst);
@@ -71,6 +67,11 @@ internal sealed partial class FleetTableFile
         WarnOfSpellings(settings);
         return new TextTable(name, names, rows.ConvertAll(row => new TextRow(row.Line, row.Cells)));
     }
+
+    // Programs write these for an empty cell. What a person means by N/A is not known.
+    private static bool IsNull(string cell) => cell.ToUpperInvariant() is "NAN" or "NAT" or "NULL" or "NONE" or "<NA>" or "\\N";
+
+    private List<string> ValuesOf(int column) => [.. CellsOf([column]).Select(cell => cell.Cells[column]).Where(cell => !IsNull(cell))];
 
     private IEnumerable<(long Line, string[] Cells, int Column)> CellsOf(List<int> columns) =>
         from row in rows
@@ -102,8 +103,9 @@ internal sealed partial class FleetTableFile
         var columns = ColumnsOf(names, From, Until);
         foreach (var (line, cells, column) in CellsOf(columns))
         {
-            // A node would read such a date with the day first.
-            if (!times.Observe(cells[column], line) && isDayFirst is not null && TimeColumn.HasPoints(cells[column]))
+            // A node would read a date with points with the day first.
+            if (!times.Observe(cells[column], line)
+                && ((isDayFirst is not null && TimeColumn.HasPoints(cells[column])) || TimeColumn.IsSerialDay(cells[column])))
                 throw new BadArgumentsException(Invariant($"{name}:{line}: \"{cells[column]}\" is not a time. {TimeColumn.Advice(cells[column])}"));
         }
 
@@ -131,9 +133,9 @@ internal sealed partial class FleetTableFile
         if (sites.Example is { } example) settings.Warn("site-spelling", $"{example} They count as different sites. If they are one site, use one spelling.");
     }
 
-    [GeneratedRegex("exclu|exempt|maintenance|outage|downtime|period|wartung|ausschl|ausnahm", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    [GeneratedRegex("^(?:excluded(?:[ _-]?periods)?|exclusions)$", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
     private static partial Regex PeriodSheet();
 
-    [GeneratedRegex("charge|site|station|fleet|lade|standort", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    [GeneratedRegex("^(?:chargers|charge[ _-]?points)$", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
     private static partial Regex ChargerSheet();
 }

@@ -28,7 +28,7 @@ internal sealed class ReportFleet(UptimePolicy policy, ChargerSites? lookup, str
     private bool HasTableOfSites { get; } = policy.Tables.Chargers.Any(row => row.Site is not null);
 
     /// <summary>Sentences that say what applies.</summary>
-    public IEnumerable<string> Describe()
+    public IEnumerable<string> Describe(bool hasStatuses)
     {
         var tables = policy.Tables;
         if (tables.ChargersFile.Length > 0)
@@ -39,7 +39,7 @@ internal sealed class ReportFleet(UptimePolicy policy, ChargerSites? lookup, str
         }
 
         if (lookup is not null && !HasTableOfSites) yield return $"The sites are those of {lookup.Origin}.";
-        if (policy.Rule != UptimeRule.Nevi || policy.Exclusions.All.Count > 0)
+        if (hasStatuses && (policy.Rule != UptimeRule.Nevi || policy.Exclusions.All.Count > 0))
             yield return $"The adjusted uptime follows the rule {policy.Rule.Name}, with {Count(policy.Exclusions.All.Count, "excluded period")}.";
     }
 
@@ -93,6 +93,8 @@ internal sealed class ReportFleet(UptimePolicy policy, ChargerSites? lookup, str
     {
         if (policy.Problem is { } problem) yield return $"invalid-settings: {problem}";
         foreach (var warning in FileWarnings.Concat(policy.Tables.ChargersWarnings).Concat(policy.Tables.ExcludedWarnings)) yield return warning;
+        if (!report.HasStatuses && policy.Tables.Excluded.Count > 0)
+            yield return $"no-uptime: {policy.Tables.ExcludedFile} has no effect, because a table of sessions shows no uptime.";
         if (HasOtherOffsets && (policy.Tables.Excluded.Count > 0 || policy.Tables.Chargers.Any(row => (row.FromMs ?? row.UntilMs) is not null)))
             yield return $"uncertain-zone: The input has several UTC offsets, but local times in the tables are read as {report.Zone.Text}. Pass --time-zone.";
         var labels = new StationSpellings();

@@ -60,8 +60,7 @@ internal sealed class ReliabilityTables(FleetReport report, TextWriter page)
 
     public void WriteExcluded()
     {
-        page.WriteLine($"<p class=\"note\">{Hours(report.Fleet.Adjusted.ExcludedMs)} hours of downtime are excluded. "
-            + "If periods overlap, each row shows the shared time.</p>");
+        page.WriteLine($"<p class=\"note\">{Calculation(report)}</p>");
         string[] columns = ["From", "Until", "Applies to", "Reason", ">Connectors", ">Excluded downtime", "Source"];
         page.WriteGroups(report.Excluded, PeriodsPerGroup, "Periods", first => $"from {Local(first.Period.Time.FromMs, report.Zone)}",
             group => page.WriteTable(columns, group.Select(applied => (PageCell[])

@@ -23,8 +23,11 @@ internal sealed class StatusLayout
         Time = StatusPlace.Given(sample, "--time", choices.Time) ?? FindTime();
         if (Time.Count == 0)
         {
-            throw new BadArgumentsException($"{sample.Name} looks like a history of statuses, but no column has the time, so it shows no "
-                + $"uptime. {sample.DescribeColumns()} Export the time of each status, or pass --time COLUMN.");
+            var advice = sample.Columns.Find(column => column.Values.Count > 0 && FieldNameHints.IsTime(column.Name)) is { } named
+                ? $"{named.Label} has the value \"{TableColumn.Shorten(named.Values[0])}\". {TimeColumn.Advice(named.Values[0])}"
+                : "Export the time of each status, or pass --time COLUMN.";
+            throw new BadArgumentsException(
+                $"{sample.Name} looks like a history of statuses, but no column has the time, so it shows no uptime. {sample.DescribeColumns()} {advice}");
         }
 
         var free = sample.Columns.Except([Status, .. Time]).ToList();
@@ -35,8 +38,15 @@ internal sealed class StatusLayout
             var given => sample.Named("--error-code", given),
         };
         free.RemoveAll(column => column == ErrorCode);
+        if (Choices.Station is null && !hasOneCharger && free.Count > 0 && !free.Except(sample.StatusCandidates(trustsNames: false)).Any()
+            && !free.Exists(StatusSample.IsPrevious))
+        {
+            throw new BadArgumentsException($"{sample.Name} has one column of statuses per charger, which the report does not support. "
+                + "Export one row per status, with the columns charger, connector, time and status.");
+        }
+
         Place = StatusPlace.Find(sample, free, choices, hasOneCharger);
-        if (choices.Gun != SessionChoices.None && UnusedIds.Find(Place, Time, free) is var (id, isProven)) Place = WithId(id, isProven);
+        if (choices.Gun != SessionChoices.None && UnusedIds.Find(Place, Time, Status, free) is var (id, isProven)) Place = WithId(id, isProven);
         DoubtUnusedColumns(free);
     }
 
@@ -61,8 +71,7 @@ internal sealed class StatusLayout
     /// <summary>The zone of times without an offset, if the table names it.</summary>
     public LocalClock? RowZone => Time.Any(column => column.HasWord("utc", "gmt")) ? LocalClock.Utc : NamedZone?.Zone;
 
-    private StatusColumn? ZoneColumn =>
-        sample.Columns.Find(column => column.HasWord("timezone", "zone", "tz", "zeitzone") && column.Mostly(IsZone));
+    private StatusColumn? ZoneColumn => sample.Columns.Find(column => IsNamedAsZone(column) && column.Mostly(IsZone));
 
     private PipelineZone? NamedZone => ZoneColumn is { DistinctCount: 1 } column && LocalClock.TryParse(column.Values[0], out var zone)
         ? new PipelineZone(zone, $"the value of {column.Label}") : null;
@@ -102,6 +111,10 @@ internal sealed class StatusLayout
 
     private static string Labels(IEnumerable<StatusColumn?> columns) =>
         string.Join('+', columns.OfType<StatusColumn>().Select(column => column.Label).DefaultIfEmpty(SessionChoices.None));
+
+    // A zone can also be a part of a car park, and an offset a position in Kafka.
+    private static bool IsNamedAsZone(StatusColumn column) => !column.HasTimes && (column.HasWord("timezone", "tz", "zeitzone")
+        || (column.HasWord("zone", "offset") && (column.HasWord("utc", "gmt", "time") || column.Mostly(cell => cell.Length > 2 && IsZone(cell)))));
 
     // An abbreviation such as EST does not say whether daylight saving time applies.
     private static bool IsZone(string cell) => (cell is "UTC" || !cell.All(char.IsAsciiLetter)) && LocalClock.TryParse(cell, out _);
@@ -174,8 +187,12 @@ internal sealed class StatusLayout
 
     private StatusPlace WithId(StatusColumn id, bool isProven)
     {
-        if (isProven && Place.Gun is null) return Place with { Gun = id };
-        if (isProven && Choices.Station is null && Place.Station.Count > 0) return Place with { Station = [.. Place.Station, id] };
+        if (isProven && Place.Gun is null)
+        {
+            Doubts.Add($"{id.Label} is used as the connector, because it distinguishes rows with the same time. To ignore it, pass --gun none.");
+            return Place with { Gun = id };
+        }
+
         var option = Place.Gun is null ? $"--gun {id.Label}" : $"--station {Labels([.. Place.Station, id])}";
         Doubts.Add($"{id.Label} is ignored, but has several values for one connector. If these are different connectors, pass {option}.");
         return Place;
@@ -185,9 +202,10 @@ internal sealed class StatusLayout
     {
         if (sample.End is { } end && free.Contains(end))
             Doubts.Add($"{end.Label} is ignored. Each status lasts until the next row of its connector.");
-        if (ZoneColumn is { DistinctCount: > 1 } zones)
-            Doubts.Add(
-                $"{zones.Label} has several zones, and is ignored. Add the UTC offset to the times, or report each zone separately.");
+        var hasLocalTimes = !Time.Any(column => column.HasWord("utc", "gmt"))
+            && Time[0].Values.Exists(cell => new TimeColumn(null).TryRead(cell, out var time) && !time.IsUtc);
+        if (hasLocalTimes && NamedZone is null && free.Find(column => IsNamedAsZone(column) && column.Values.Count > 0) is { } zones)
+            Doubts.Add($"{zones.Label} is ignored, because it does not name one time zone. Add the UTC offset to the times, or pass --time-zone.");
         var connection = free.Find(column => column.HasWord("online", "offline", "connected") && column.DistinctCount == 2)
             ?? free.Find(column => column.Values.Exists(cell => TimeParts.ReadNumber(cell) is null && Choices.Values.StateOf(cell) == Availability.Offline));
         if (connection is not null)

@@ -143,11 +143,16 @@ internal sealed class StatusReport(StatusLayout layout, LocalClock zone, long? s
         var (one, other) = (before.Content, row.Content);
         if (one.State == other.State) return;
         var isOrdered = !isPoll && before.File == row.File && row.File.IsOldestFirst;
+        // A named connector often passes two working states within the resolution of the times.
+        if (isOrdered && layout.Place.Gun is not null && IsUp(one.State) && IsUp(other.State)) return;
         warnings.Add("same-time",
             () => $"{before.Place} and {row.Place} give one connector different states at the same time, and the latter "
             + "counts. If they belong to different connectors, pass --gun COLUMN."
-            + (isOrdered ? "" : " Otherwise sort the rows from the oldest to the newest."),
+            + (isOrdered ? "" : " Otherwise sort the rows from the oldest to the newest.")
+            + (isOrdered || !zone.IsFixed ? "" : " If local times repeat because the clocks have changed, pass --time-zone."),
             other.Subject.Charger);
+
+        static bool IsUp(Availability state) => state is Availability.Available or Availability.Occupied;
     }
 
     private void CheckGap(long previousMs, StatusRow row)

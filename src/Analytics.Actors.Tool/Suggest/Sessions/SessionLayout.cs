@@ -74,6 +74,10 @@ internal sealed class SessionLayout
             LocalClock.TryParse(column.Values[0], out var zone) ? new PipelineZone(zone, $"the value of {column.Path}") : null)
         .FirstOrDefault(zone => zone is not null);
 
+    /// <summary>The zone of times without an offset, if the table names it.</summary>
+    public LocalClock? RowZone =>
+        Span.Start.Columns.Any(column => FieldNameHints.Words(column.Name).Exists(word => word is "utc" or "gmt")) ? LocalClock.Utc : NamedZone?.Zone;
+
     /// <summary>Returns null if the rows are not sessions.</summary>
     /// <param name="known">The place that the names of a Kafka topic's fields suggest.</param>
     /// <exception cref="BadArgumentsException">A choice is open or wrong. The message names the candidates.</exception>

@@ -43,6 +43,10 @@ public sealed class ExcludedPeriodTests : IDisposable
     [Theory]
     [InlineData("excluded", "from,until,charger,approved|@09:00,@12:00,A,no", "ignored-column", "approved")]
     [InlineData("excluded", "from,until,charger,evse,connector|@09:00,@12:00,A,1,2", "ignored-column", "evse")]
+    [InlineData("excluded", "from,until,charger,location|@09:00,@12:00,A,Main Street", "ignored-column", "location")]
+    [InlineData("excluded", "from,until,site,device|@09:00,@12:00,A,modem", "ignored-column", "device")]
+    [InlineData("excluded", "from,until,time,charger|@09:00,@12:00,03:00,A", "ignored-column", "time")]
+    [InlineData("chargers", "charger,site,End date|A,north,2025-06-01|7,north,", "ignored-column", "End date")]
     [InlineData("excluded", "from,until|@09:00,2025-10-26 02:30", "uncertain-zone", "t.csv:2")]
     [InlineData("chargers", "charger,site,decommissioned|A,north,2025-06-17|7,north,", "ignored-column", "decommissioned")]
     [InlineData("chargers", "charger,site,state|A,north,retired|7,north,active", "ignored-column", "retired only by a date")]
@@ -64,6 +68,7 @@ public sealed class ExcludedPeriodTests : IDisposable
     [Theory]
     [InlineData("Chargers", "Excluded", "", "", null)]
     [InlineData("Sheet1", "Sheet2", "#sheet1", "#Sheet2", null)]
+    [InlineData("Approved", "Rejected exclusions", "", "", "Name the sheet of each table")]
     [InlineData("Sheet1", "Sheet2", "", "", "Name the sheet of each table")]
     [InlineData("Sheet1", "Sheet2", "#Sheet1", "#Other", "has no sheet")]
     public async Task Each_table_has_its_own_sheet(string first, string second, string ofChargers, string ofPeriods, string? refusal)
@@ -80,6 +85,8 @@ public sealed class ExcludedPeriodTests : IDisposable
 
     [Theory]
     [InlineData("", "is empty")]
+    [InlineData("from,until|@09:00,N/A", "is not a time")]
+    [InlineData("from,until|45825.4,", "day number of a spreadsheet")]
     [InlineData("from,until|@09:00,@10:00,A,B", "save the file with commas")]
     public async Task An_error_about_a_table_advises_no_option_of_the_records(string table, string message)
     {
@@ -102,6 +109,7 @@ public sealed class ExcludedPeriodTests : IDisposable
         // The adjusted uptime of the first half is 1 - 4/12, and the unadjusted one is 1 - 9/12.
         foreach (var text in (string[])["&lt;b&gt;grid&lt;/b&gt;", "t.csv:2", "Change in adjusted uptime<b>+33.34", "Outages (unadjusted)", "Of which excluded"])
             html.ShouldContain(text);
+        html.ShouldContain("1 - (540 down - 300 excluded) / 1,440 counted minutes = 83.33%");
         (await CommandRun.RunAsync("report", "--records", History, "--excluded", table)).Output.ShouldMatch("all chargers +3h.* storm");
     }
 

@@ -54,7 +54,9 @@ public sealed class StatusHistoryTests : IDisposable
     [InlineData("A,00,@08:00,Available|A,01,@08:00,Available|A,01,@09:00,Available", "A/00 available=60, A/01 available=60", "connector-zero")]
     [InlineData("A,0,@08:00,Faulted|A,1,@08:00,Available|B,0,@08:00,Charging|B,0,@09:00,Available", "A/1 faulted=60, B/1 occupied=60", "connector-zero")]
     [InlineData("A,1,17/06/2025 08.00,Available|A,1,17/06/2025 9h00,Faulted|A,1,17.06.2025 09:30 Uhr,Available", Hour, "")]
-    [InlineData("A,1,06.17.2025 08:00,Available|A,1,06.17.2025 09:00,Faulted|A,1,06.17.2025 09:30,Available", Hour, "")]
+    [InlineData("A,1,06.12.2025 23:00,Available|A,1,06/13/2025 00:00,Faulted|A,１,06/13/2025 00:30,Available", Hour, "")]
+    [InlineData("A,1,17.06.2025 08:00,Available|A,1,06.17.2025 08:30,Faulted|A,1,17.06.2025 09:00,Available", "A/1 available=60", "bad-row")]
+    [InlineData("A,1,@08:00,Finishing|A,1,@08:00,Available|A,1,@09:00,Faulted|A,1,@09:30,Available", Hour, "")]
     [InlineData("A,1,06.07.25 23:00,Available|A,1,06.08.25 00:00,Faulted|A,1,06.08.2025 00:30,Available", Hour, "", "--date-order", "month-first")]
     [InlineData("A,1,@08:00,2.0|A,1,@09:00,4.0|A,1,@09:30,2", Hour, "", "--status-map", "2=available,4=faulted")]
     [InlineData("A,1,@09:30,Available|A,1,@09:00,Faulted|A,1,@09:00,Available|A,1,@08:00,Available", Hour, "same-time")]
@@ -201,6 +203,13 @@ public sealed class StatusHistoryTests : IDisposable
     [InlineData(Header + "A,1,01/02/2025 08:00,Available|A,1,01/02/2025 09:00,Faulted", "--date-order")]
     [InlineData(Header + "A,1,@08:00,2|A,1,@09:00,4", "--status-map \"2=available\"")]
     [InlineData(Header + "A,1,@08:00,Frei|A,1,@09:00,Belegt", "\"Frei\", \"Belegt\"")]
+    [InlineData(Header + "A,1,01.02.2025 08:00,Available|A,1,01.13.2025 09:00,Faulted", "Pass --date-order month-first")]
+    [InlineData(Header + "A,1,45825.3,Available|A,1,45825.4,Faulted", "day number of a spreadsheet")]
+    [InlineData(Header + "A,1,@08:00,|A,1,@09:00,", "\"status\" is empty")]
+    [InlineData("time,statId,chgerId,stat|@08:00,ME1,01,2|@09:00,ME1,01,5", "values of \"stat\" are not known")]
+    [InlineData("time,station,available,occupied|@08:00,A,2,0|@09:00,A,1,1", "counts of connectors")]
+    [InlineData("time,CP1,CP2|@08:00,Available,Available|@09:00,Faulted,Available", "one column of statuses per charger")]
+    [InlineData(Header + "A,1,@08:00 CEST,Available|A,1,@09:00 CEST,Faulted", "has the value \"2025-06-17 08:00 CEST\"")]
     [InlineData(Header, "has only a header and no rows")]
     [InlineData(Header, "has only a header and no rows", "--status", "status")]
     [InlineData("""{"data":[{"id":"L","last_updated":"2025-06-17T09:00:00Z","evses":[{"uid":"1","status":"AVAILABLE"}]}]}""", "needs a history of statuses")]
@@ -222,16 +231,17 @@ public sealed class StatusHistoryTests : IDisposable
         .ShouldMatch("A/. faulted=60, .*B/. available=60$");
 
     [Theory]
-    [InlineData("station_id,time,status,id", "", "S/a available=90, S/b faulted=90", "")]
-    [InlineData("station_id,time,status,side", "", "S/a available=90, S/b faulted=90", "")]
-    [InlineData("station_id,time,status,uid,connector", ",1", "S/a/1 available=90, S/b/1 faulted=90", "")]
-    [InlineData("station_id,time,status,x", "", "S/1 faulted=90", "pass --gun \"x\"")]
-    public async Task A_column_that_explains_rows_with_the_same_time_is_used_or_named(string header, string more, string minutes, string warning)
+    [InlineData("id", "S,Available,a|S,Faulted,b|T,Available,c", "S/a available=90, S/b faulted=90, T/c available=90", "\"id\" is used as the connector")]
+    [InlineData("side", "S,Available,a|S,Faulted,b|T,Faulted,a", "S/a available=90, S/b faulted=90, T/a faulted=90", "\"side\" is used as the connector")]
+    [InlineData("x", "S,Available,a|S,Faulted,b|T,Faulted,a", "S/1 faulted=90, T/1 faulted=90", "pass --gun \"x\"")]
+    [InlineData("collector_id", "S,Faulted,a|S,Faulted,b|T,Available,a|T,Available,b", "S/1 faulted=90, T/1 available=90", "is ignored")]
+    [InlineData("name", "S,Available,a|S,Faulted,b|T,Available,a|T,Faulted,b", "S/1 faulted=90, T/1 faulted=90", "is ignored")]
+    public async Task A_column_that_explains_rows_with_the_same_time_is_used_or_named(string column, string poll, string minutes, string warning)
     {
-        var rows = ((string[])["08:00", "08:10", "09:30"]).Select(time => $"|S,@{time},Available,a{more}|S,@{time},Faulted,b{more}");
-        var report = await ReportLog.JsonAsync("--records", Csv(header + string.Concat(rows)));
+        var rows = ((string[])["08:00", "08:10", "09:30"]).SelectMany(time => poll.Split('|').Select(row => $"|@{time},{row}"));
+        var report = await ReportLog.JsonAsync("--records", Csv($"time,station_id,status,{column}" + string.Concat(rows)));
         Minutes(report).ShouldBe(minutes);
-        string.Join('\n', report["warnings"]!.AsArray().Skip(1)).ShouldMatch(warning.Length == 0 ? "^$" : warning);
+        string.Join('\n', report["warnings"]!.AsArray().Select(text => (string?)text)).ShouldContain(warning);
     }
 
     [Fact]
@@ -243,12 +253,38 @@ public sealed class StatusHistoryTests : IDisposable
     [InlineData("A,00:00,Available|B,00:00,Available|A,02:15,Faulted|B,02:50,Charging|B,02:20,Available|A,02:40,Available|B,05:00,Charging", 85, "")]
     [InlineData("B,05:00,Charging|A,02:40,Available|B,02:20,Available|B,02:50,Charging|A,02:15,Faulted|B,00:00,Available|A,00:00,Available", 85, "")]
     [InlineData("A,00:00,Available|B,00:00,Available|B,02:50,Charging|A,02:15,Faulted|A,05:00,Available", 165, "")]
+    [InlineData("A,00:00,Available|A,01:30,Faulted|B,02:10:05,Charging|A,02:10:00,Available|A,05:00,Charging", 40, "uncertain-zone")]
     [InlineData("A,00:00,Available|A,02:15,Faulted|A,02:40,Available|A,05:00,Charging", 25, "uncertain-zone")]
     public async Task The_order_of_the_whole_file_resolves_the_repeated_hour(string rows, int faulted, string warnings)
     {
         var table = Csv("charger,time,status|" + rows.Replace(",0", ",2025-10-26 0", StringComparison.Ordinal));
         var report = await ReportLog.JsonAsync("--records", table, "--time-zone", "Europe/Berlin");
         ((int)report["guns"]![0]!["minutes"]!["faulted"]!, Kinds(report)).ShouldBe((faulted, warnings));
+    }
+
+    [Theory]
+    [InlineData("utc_offset", "+01:00", "+02:00")]
+    [InlineData("tz", "CET", "CEST")]
+    public async Task A_column_of_changing_offsets_is_named(string column, string first, string second) => (await ReportLog.JsonAsync(
+            "--records", Csv($"charger,time,status,{column}|A,@08:00,Available,{first}|A,@09:00,Faulted,{second}")))["warnings"]!
+        .AsArray().ShouldContain(warning => ((string)warning!).Contains($"\"{column}\" is ignored"));
+
+    [Fact]
+    public async Task Chargers_stay_apart_even_if_the_first_one_fills_the_sample()
+    {
+        var rows = from charger in (string[])["A,1", "A,2", "B,1", "B,2"]
+                   from minute in Enumerable.Range(0, 2_100)
+                   select $"|{charger},{DateTime.UnixEpoch.AddYears(55).AddMinutes(minute):s},{(minute % 2 == 0 ? "Available" : "Charging")}";
+        (await ReportLog.JsonAsync("--records", Csv("site,charger,time,status" + string.Concat(rows))))["guns"]!.AsArray()
+            .Select(gun => (string?)gun!["station"]).ShouldBe(["A/1", "A/2", "B/1", "B/2"]);
+    }
+
+    [Fact]
+    public async Task A_table_of_sessions_follows_the_same_rules_for_zones_and_connectors()
+    {
+        var table = Csv("station,connector,Start (UTC),End (UTC),kwh|A,1,@08:00,@09:30,5|A,01,@12:00,@12:45,6|A,1,@22:10,@23:00,7");
+        var report = await ReportLog.JsonAsync("--records", table, "--time-zone", "Europe/Berlin", "--until", "2025-06-18");
+        ((double)report["guns"]!.AsArray().ShouldHaveSingleItem()!["energyKwh"]!).ShouldBe(11);
     }
 
     [Fact]

@@ -76,7 +76,7 @@ public sealed class FleetTableTests : IDisposable
     [InlineData("excluded", "until,charger\n2025-11-03,A", ":1: The column \"from\" is missing")]
     [InlineData("excluded", "from,until\n2025-11-03,2025-11-04\nsoon,", ":3: The value \"soon\" of \"from\" is not a time")]
     [InlineData("excluded", "from,until\n2025-11-03,2025-11-03", ":2: The end 2025-11-03")]
-    [InlineData("excluded", "from,until\n45964,", ":2: The value \"45964\"")]
+    [InlineData("excluded", "from,until\n45964,", ":2: \"45964\" is not a time")]
     [InlineData("excluded", "from,until\n03/11/2025,04/11/2025", ":2: the date \"03/11/2025\" is ambiguous")]
     [InlineData("excluded", "from,until,charger\n,2025-11-03,A", ":2: The period has no start")]
     [InlineData("excluded", "from,connector\n2025-11-03,2", ":2: The connector \"2\" would match")]
