@@ -22,7 +22,7 @@ internal static class FleetColumns
 
     private static readonly (string Name, string[] Words)[] Bounds = [(From, [From, "start", "begin"]), (Until, [Until, "to", "end", "stop"])];
 
-    // The words that may stand beside the one that names a filter.
+    // The words that may stand beside the one that names a filter. A plural such as "connectors" may be a count.
     private static readonly string[] FilterWords = ["id", "uid", "no", "nr", "number", "name", "code", "charge", "charging"];
 
     private static readonly string[] TimeWords = ["date", "time", "datetime", "timestamp", "day", "at"];
@@ -78,7 +78,7 @@ internal static class FleetColumns
         {
             var found = Enumerable.Range(0, names.Count).Except(ColumnsOf(names, Site, Charger, Connector))
                 .Where(index => fits(SessionWords.Of(names[index])) && FieldNameHints.Words(names[index]).Except(FilterWords).Count() <= 1
-                    && !FieldNameHints.Words(names[index]).Intersect(["device", "equipment"]).Any())
+                    && !FieldNameHints.Words(names[index]).Exists(word => word is "device" or "equipment" or [.., not 's', 's']))
                 .Where(index => names[index].Contains("evse", StringComparison.OrdinalIgnoreCase) == isEvse || isEvse is null);
             if (ColumnsOf(names, name).Count == 0 && found.ToList() is [var column]) names[column] = name;
         }

@@ -46,7 +46,13 @@ internal sealed class StatusLayout
         }
 
         Place = StatusPlace.Find(sample, free, choices, hasOneCharger);
-        if (choices.Gun != SessionChoices.None && UnusedIds.Find(Place, Time, Status, free) is var (id, isProven)) Place = WithId(id, isProven);
+        if (choices.Gun != SessionChoices.None)
+        {
+            var found = UnusedIds.Find(Place, Time, Status, free);
+            if (found is var (id, isProven)) Place = WithId(id, isProven);
+            WatchedIds = [.. UnusedIds.Named(Place, free).Where(column => column != found?.Column)];
+        }
+
         DoubtUnusedColumns(free);
     }
 
@@ -61,6 +67,9 @@ internal sealed class StatusLayout
 
     /// <summary>If it is not null, only the rows with the action <c>StatusNotification</c> have a status.</summary>
     public StatusColumn? Action { get; }
+
+    /// <summary>The unused columns that later rows may show to distinguish connectors.</summary>
+    public IReadOnlyList<StatusColumn> WatchedIds { get; } = [];
 
     /// <summary>Sentences about guesses.</summary>
     public List<string> Doubts { get; } = [];
@@ -92,6 +101,12 @@ internal sealed class StatusLayout
         $"  --status      {Status.Label}",
         $"  --error-code  {Labels([ErrorCode])}",
     ];
+
+    public void DoubtUnusedId(StatusColumn id)
+    {
+        var option = Place.Gun is null && !id.Has(Hint.Site | Hint.Station) ? $"--gun {id.Label}" : $"--station {Labels([id, .. Place.Station])}";
+        Doubts.Add($"{id.Label} is ignored, but has several values for one connector. If these are different connectors, pass {option}.");
+    }
 
     private static bool IsHistory(InputFile file, FileSettings settings, StatusValues values)
     {
@@ -193,8 +208,7 @@ internal sealed class StatusLayout
             return Place with { Gun = id };
         }
 
-        var option = Place.Gun is null ? $"--gun {id.Label}" : $"--station {Labels([.. Place.Station, id])}";
-        Doubts.Add($"{id.Label} is ignored, but has several values for one connector. If these are different connectors, pass {option}.");
+        DoubtUnusedId(id);
         return Place;
     }
 

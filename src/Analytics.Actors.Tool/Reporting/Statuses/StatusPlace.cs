@@ -13,6 +13,8 @@ internal sealed record StatusPlace(IReadOnlyList<StatusColumn> Station, StatusCo
     private static readonly string[] PlainNames =
         ["name", "id", "uid", "identity", "ocppid", "ocppidentity", "serial", "serialnumber", "asset", "assetid"];
 
+    public IEnumerable<StatusColumn> Columns => Station.Concat(new[] { Gun, Plug }.OfType<StatusColumn>());
+
     /// <param name="free">The columns that have no other role.</param>
     /// <param name="hasOneCharger">True if the user has named the only charger.</param>
     /// <exception cref="BadArgumentsException">No column has the charger, or an option names no column.</exception>

@@ -37,6 +37,7 @@ internal sealed partial class StatusRows(StatusLayout layout, FileSettings setti
 
     // One example of each offset in each hour.
     private readonly Dictionary<(long Hour, long OffsetMs), long> offsets = [];
+    private readonly List<MergedIds> ids = [.. layout.WatchedIds.Select(column => new MergedIds(column))];
     private IEnumerable<RecordedLine> byTime = [];
 
     /// <summary>The local time zone that the offsets of all rows show, or null.</summary>
@@ -83,6 +84,8 @@ internal sealed partial class StatusRows(StatusLayout layout, FileSettings setti
             }
 
             foreach (var (utcMs, offsetMs) in PipelineZone.OffsetsIn(time)) offsets.TryAdd((utcMs / Milliseconds.HourMs, offsetMs), utcMs);
+            if (ids.Count > 0 && times.TryRead(time, out var parsed))
+                foreach (var watched in ids) watched.Add(content.Subject, Cell(watched.Column), parsed.Ms);
             contents.TryAdd(content, true, out var contentIndex);
             unsorted.Add(new RecordedLine(line, null, Encoding.UTF8.GetBytes(time)) { Partition = file.Index, Offset = contentIndex });
         }
@@ -161,7 +164,7 @@ internal sealed partial class StatusRows(StatusLayout layout, FileSettings setti
         List<string> names = [.. table.Columns.Select(column => column.Name)];
         var place = layout.Place;
         var required = place.Station.Concat(layout.Time).Concat([layout.Status, place.Gun, layout.Action]).OfType<StatusColumn>().ToList();
-        var indexes = required.Concat([place.Plug, layout.ErrorCode]).OfType<StatusColumn>().Distinct()
+        var indexes = required.Concat([place.Plug, layout.ErrorCode, .. layout.WatchedIds]).OfType<StatusColumn>().Distinct()
             .ToDictionary(column => column, IndexOf);
         if (required.FindAll(column => indexes[column] < 0) is not [_, ..] missing) return indexes;
         throw new BadArgumentsException(
@@ -174,21 +177,21 @@ internal sealed partial class StatusRows(StatusLayout layout, FileSettings setti
 
     private StatusContent? ContentOf(Func<StatusColumn?, string> cell, Func<string> place)
     {
-        var ids = layout.Place.Station.Select(column => column.HasWholeNumbers ? Numbering.WithoutFraction(cell(column)) : cell(column)).ToList();
+        var parts = layout.Place.Station.Select(column => column.HasWholeNumbers ? Numbering.WithoutFraction(cell(column)) : cell(column)).ToList();
         var value = layout.Choices.Values.Extract(cell(layout.Status));
-        if (ids.Contains("") || value.Length == 0)
+        if (parts.Contains("") || value.Length == 0)
         {
             Skip(place(), $"The row has no {(value.Length == 0 ? "status" : "charger")}.");
             return null;
         }
 
-        if (ids.Find(id => CsvText.IsRounded(id)) is { } rounded)
+        if (parts.Find(id => CsvText.IsRounded(id)) is { } rounded)
         {
             throw new BadArgumentsException($"{place()}: The charger id {rounded} has been rounded, as spreadsheets do with long numbers. "
                 + "Export the table again, with that column as text.");
         }
 
-        var charger = ids.Count > 0 ? string.Join('/', ids) : settings.Charger ?? SessionLayout.OnlyStation;
+        var charger = parts.Count > 0 ? string.Join('/', parts) : settings.Charger ?? SessionLayout.OnlyStation;
         spellings.Add(charger, () => $"at {place()}");
         var state = layout.Choices.Values.StateOf(value);
         if (state is null)
@@ -237,6 +240,7 @@ internal sealed partial class StatusRows(StatusLayout layout, FileSettings setti
 
     private void WarnOfValues()
     {
+        foreach (var merged in ids.Where(watched => watched.HasOverlap)) layout.DoubtUnusedId(merged.Column);
         if (spellings.Warning is { } alike) warnings.Add(StationSpellings.Kind, () => alike);
         if (unknownValues.Count == 0) return;
         var shown = unknownValues.OrderByDescending(value => value.Value.Count).Take(UnknownValuesShown).ToList();

@@ -7,10 +7,10 @@ using Analytics.Actors.Tool.Suggest.Sessions;
 
 namespace Analytics.Actors.Tool.Reporting.Statuses;
 
-/// <summary>The first rows of a file, and those of further connectors. They show whether the file is a history of statuses.</summary>
+/// <summary>The first rows of a file. They show whether the file is a history of statuses.</summary>
 internal sealed partial class StatusSample
 {
-    private const int RowsMax = 2_000, RowsPerId = 4, UnknownValuesMax = 20;
+    private const int RowsMax = 2_000, UnknownValuesMax = 20;
 
     private static readonly string[] Actions =
     [
@@ -23,7 +23,7 @@ internal sealed partial class StatusSample
 
     private readonly StatusValues values;
 
-    /// <param name="hasAllFields">True to search all rows for further fields and ids. Most lines of JSON may omit the error code.</param>
+    /// <param name="hasAllFields">True to search all lines of JSON for fields, because most rows may omit the error code.</param>
     /// <exception cref="BadArgumentsException">The file is not a table.</exception>
     public StatusSample(InputFile file, FileSettings settings, StatusValues values, bool hasAllFields)
     {
@@ -32,8 +32,8 @@ internal sealed partial class StatusSample
         // The complete reading reports the warnings.
         var table = Open(file, settings with { Error = TextWriter.Null, Warnings = null }, hasAllFields ? int.MaxValue : RowsMax);
         var rows = table.Rows().Take(RowsMax).ToList();
-        Columns = ColumnsOf(table, rows);
-        if (hasAllFields && rows.Count == RowsMax) Columns = ColumnsOf(table, [.. rows, .. RowsOfFurtherIds(table, settings.Cancellation)]);
+        Columns = [.. table.Columns.Select((column, index) =>
+            new StatusColumn(column.Name, [.. rows.Select(row => StatusColumn.Clean(row.Cells.ElementAtOrDefault(index) ?? ""))]))];
         Zone = table.FindZone() is { } zone ? new PipelineZone(zone, "the zone of the file's timestamps") : null;
     }
 
@@ -125,26 +125,8 @@ internal sealed partial class StatusSample
     public string DescribeColumns() =>
         Columns.Count == 0 ? "It has no columns." : $"Its columns are {string.Join(", ", Columns.Select(column => column.Label))}.";
 
-    private static List<StatusColumn> ColumnsOf(ITable table, List<TableRow> rows) => [.. table.Columns.Select((column, index) =>
-        new StatusColumn(column.Name, [.. rows.Select(row => StatusColumn.Clean(row.Cells.ElementAtOrDefault(index) ?? ""))]))];
-
     private static bool IsNamedAsStatus(StatusColumn column) => !column.HasTimes
         && (column.HasStem("status", "state", "statut", "estado", "stato", "zustand", "availab", "状态") || column.Name.ToUpperInvariant() is "STAT" or "ETAT");
-
-    // In a file that is sorted by charger, the first rows show only one of them.
-    private IEnumerable<TableRow> RowsOfFurtherIds(ITable table, CancellationToken cancellation)
-    {
-        var statuses = StatusCandidates(trustsNames: true);
-        List<int> ids = [.. Columns.Index().Where(column => !statuses.Contains(column.Item) && StatusPlace.MayIdentify(column.Item)
-            && column.Item.DistinctCount * 2 <= RowsMax).Select(column => column.Index)];
-        Dictionary<string, int> counts = [];
-        return table.Rows().Where((row, index) =>
-        {
-            cancellation.ThrowIfCancellationRequested();
-            var key = string.Join('\n', ids.Select(row.Cells.ElementAtOrDefault));
-            return (counts[key] = counts.GetValueOrDefault(key) + 1) <= RowsPerId && index >= RowsMax;
-        }).Take(RowsMax);
-    }
 
     private bool HasMessages(StatusColumn status)
     {

@@ -44,6 +44,7 @@ public sealed class ExcludedPeriodTests : IDisposable
     [InlineData("excluded", "from,until,charger,approved|@09:00,@12:00,A,no", "ignored-column", "approved")]
     [InlineData("excluded", "from,until,charger,evse,connector|@09:00,@12:00,A,1,2", "ignored-column", "evse")]
     [InlineData("excluded", "from,until,charger,location|@09:00,@12:00,A,Main Street", "ignored-column", "location")]
+    [InlineData("excluded", "from,until,charger,evses|@09:00,@12:00,A,2", "ignored-column", "evses")]
     [InlineData("excluded", "from,until,site,device|@09:00,@12:00,A,modem", "ignored-column", "device")]
     [InlineData("excluded", "from,until,time,charger|@09:00,@12:00,03:00,A", "ignored-column", "time")]
     [InlineData("chargers", "charger,site,End date|A,north,2025-06-01|7,north,", "ignored-column", "End date")]

@@ -270,14 +270,21 @@ public sealed class StatusHistoryTests : IDisposable
         .AsArray().ShouldContain(warning => ((string)warning!).Contains($"\"{column}\" is ignored"));
 
     [Fact]
-    public async Task Chargers_stay_apart_even_if_the_first_one_fills_the_sample()
+    public async Task An_unused_id_is_named_even_if_its_second_value_follows_the_sample()
     {
         var rows = from charger in (string[])["A,1", "A,2", "B,1", "B,2"]
                    from minute in Enumerable.Range(0, 2_100)
                    select $"|{charger},{DateTime.UnixEpoch.AddYears(55).AddMinutes(minute):s},{(minute % 2 == 0 ? "Available" : "Charging")}";
-        (await ReportLog.JsonAsync("--records", Csv("site,charger,time,status" + string.Concat(rows))))["guns"]!.AsArray()
+        var table = Csv("site,charger,time,status" + string.Concat(rows));
+        (await ReportLog.JsonAsync("--records", table))["warnings"]!.AsArray()
+            .ShouldContain(warning => ((string)warning!).Contains("pass --station \"site\"+\"charger\""));
+        (await ReportLog.JsonAsync("--records", table, "--station", "site+charger"))["guns"]!.AsArray()
             .Select(gun => (string?)gun!["station"]).ShouldBe(["A/1", "A/2", "B/1", "B/2"]);
     }
+
+    [Fact]
+    public async Task A_replaced_id_raises_no_warning() => Kinds(await ReportLog.JsonAsync("--records", Csv(
+        "charger,serial,time,status|A,x,@08:00,Available|A,x,@08:30,Charging|A,y,@09:00,Available|A,y,@09:40,Charging"))).ShouldBe("");
 
     [Fact]
     public async Task A_table_of_sessions_follows_the_same_rules_for_zones_and_connectors()
