@@ -78,7 +78,8 @@ internal sealed class ClusterCommands(CliContext context)
             [
                 Text(node!["node"]), Text(node["state"]), Text(node["address"]), Text(node["version"]),
                 string.Join('+', node["roles"]!.AsArray().Select(Text)),
-                IsGone(node) && Number(node["shards"]) == 0 ? "-" : Text(node["shards"]),
+                // A vanished node owns its shards until others have taken them over.
+                !IsGone(node) || (Text(node["state"]) == "vanished" && Number(node["shards"]) > 0) ? Text(node["shards"]) : "-",
                 .. IsGone(node) ? Enumerable.Repeat("-", 6) : [
                     Count(node["records_per_second"]), Text(node["calls_running"]),
                     Number(node["cpu"]).ToString("0%", CultureInfo.InvariantCulture), Bytes(node["memory_bytes"]),
