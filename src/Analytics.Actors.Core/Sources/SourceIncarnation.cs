@@ -85,8 +85,9 @@ internal static class SourceIncarnation
         if (facts.Row is not { Next: >= 0 } row)
             return new IncarnationDecision.First(facts.IsGrown ? new StartPosition(StartKind.Earliest) : facts.Start, facts.Row is null ? 0 : incarnation + 1);
 
-        if (row.TopicId.Length == 0) row = row with { TopicId = facts.TopicId };
         var furthest = CurrentPositions(facts).Select(position => position.Next).Append(row.Next).Max();
+        // Each restart of the embedded broker would otherwise report a gap for every unused partition.
+        if (row.TopicId.Length == 0 || (facts.IsEmbedded && furthest == 0)) row = row with { TopicId = facts.TopicId };
         IncarnationDecision RestartAt(GapReason reason, long begin) => new IncarnationDecision.Restart(reason, furthest, begin, incarnation + 1);
         if (facts.TopicId.Length > 0 && facts.TopicId != row.TopicId) return RestartAt(GapReason.Recreated, facts.Log.Low);
         var isAnother = PositionToVerify(facts) is { } read && IsAnotherLog(read, facts.Log, facts.Found);

@@ -78,7 +78,7 @@ public sealed class PositionNodeTests : IDisposable
         using var newBroker = LiveNode.StartBroker(pipeline);
         await using (var platform = new Platform(newBroker, pipeline))
         {
-            // The new log is longer than the old one, so only the record before the position reveals that the topic was re-created.
+            // The new log is longer than the old one, so its end does not reveal that the topic was re-created.
             for (var station = 0; station < 25; station++) await platform.SendAsync(Meter, $$"""{"stationId": "S{{station}}", "meterPower": 2}""");
         }
 

@@ -140,9 +140,11 @@ public sealed class FollowProperties : IAsyncLifetime, IDisposable
         await Waiting.UntilAsync(
             async () => (await lookup.OffsetMetadataAsync(partitions)).Count(commit => GroupClaim.Parse(commit.Note)?.Cluster == id) == partitions.Count,
             () => Task.FromResult("The node has not committed offsets for the new broker."));
-        // Some partitions were empty and still are, so only the cluster id shows their restart.
-        (await node!.Host.Context.Dependencies.Store.UpdateSourcesAsync([], default)).Select(row => (row.Partition, row.Incarnation, row.TopicId))
-            .ShouldBe(before.Select(row => (row.Partition, row.Incarnation + 1, id!)));
+        var after = await node!.Host.Context.Dependencies.Store.UpdateSourcesAsync([], default);
+        after.ShouldAllBe(row => row.TopicId == id);
+        after.Select(row => row.Partition).ShouldBe(before.Select(row => row.Partition));
+        // Only the partitions that had records start again.
+        after.Select(row => row.Incarnation).Distinct().Order().ToList().ShouldBe([0, 1]);
     }
 
     [Fact]
