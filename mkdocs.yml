@@ -78,6 +78,7 @@ nav:
       - reference/log-events.md
       - reference/alerts.md
       - reference/postgresql.md
+      - reference/result-history.md
       - reference/managed-kafka.md
   - Project:
       - architecture.md
