@@ -243,10 +243,10 @@ internal sealed class Batch(PendingBatch opening, string module)
         Revision++;
         var value = UploadWriter.Batch(
             Key.BatchId, Key.Module, configuration.UploadFormat, results, ExpectedCount, failed, missing, Revision, NextProvenance(), nowMs,
-            IsReprocessed);
+            IsReprocessed, isComplete: configuration.Handler is null ? null : HasAllOutcomes);
         // The call of a handler has no origin, so its number takes the place of the upload's sequence.
         var sent = configuration.Handler is null
-            ? outputs.Upload(configuration.OutputTopic, Key.BatchId, value, Key.BatchId, nowMs, traces)
+            ? outputs.Upload(configuration.OutputTopic, Key.BatchId, value, Key.BatchId, nowMs, traces, new BatchRevision(Revision, HasAllOutcomes))
             : new Origin("", outputs.Shard, HandlerPartition, handlers.Add(configuration, this, value, traces, nowMs));
         if (sent is { } origin && returned is not null) outputs.Return(configuration.OutputTopic, origin, returned, nowMs);
         if (Revision > 1) outputs.Raise(new BatchRevised(outputs.Shard, Key.Module, Key.BatchId, Revision, results.Count, failed.Count));

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Batches;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Core.Windows.Shaping;
@@ -50,6 +51,16 @@ internal sealed class HandlerCall
 
     /// <summary>True if the call has failed, and the calls behind it run to show whether the handler or this batch is at fault.</summary>
     public bool IsSetAside { get; set; }
+
+    /// <summary>Returns the revision that the payload belongs to.</summary>
+    public BatchRevision ReadRevision()
+    {
+        var upload = JsonFragment.Parse(State.Upload.Memory);
+        // Earlier releases stored no flag. A missing station may then still be outstanding.
+        var isComplete = upload.GetJson("complete") is { IsEmpty: false } flag
+            ? flag.Span.SequenceEqual("true"u8) : upload.GetJson("missing").Span.SequenceEqual("[]"u8);
+        return new BatchRevision(State.Revision, isComplete);
+    }
 
     /// <summary>Returns the handler's input. Its fields are slices of the upload.</summary>
     public ModuleInput ToInput()

@@ -19,7 +19,7 @@ internal sealed class HandlerOutcomes(ShardOutputs outputs)
                 break;
             case { Kind: CallOutcomeKind.Result }:
                 Report(call, outcome.Kind, "", true);
-                outputs.Upload(module.OutputTopic, call.BatchId, outcome.Json.ToArray(), call.BatchId, nowMs, call.Trigger.Traces);
+                outputs.Upload(module.OutputTopic, call.BatchId, outcome.Json.ToArray(), call.BatchId, nowMs, call.Trigger.Traces, call.ReadRevision());
                 break;
             case { Kind: CallOutcomeKind.Nothing, Reason: CallOutcome.NoCode }:
                 Fail(call, CallOutcomeKind.Error, CallOutcome.NoHandler, nowMs);

@@ -11,6 +11,12 @@ internal static class Header
     /// <summary>The id of the batch that the record belongs to.</summary>
     public const string Batch = "aa-batch";
 
+    /// <summary>The revision of an upload, as a decimal number.</summary>
+    public const string Revision = "aa-revision";
+
+    /// <summary>Whether every station of the upload's batch has had its outcome: <c>true</c> or <c>false</c>.</summary>
+    public const string Complete = "aa-complete";
+
     /// <summary>With the value <c>true</c>, marks history: the record updates windows and calls no module.</summary>
     public const string Warm = "aa-warm";
 

@@ -156,7 +156,7 @@ internal sealed record ViewItemDiverted(
     : ShardEvent(Shard);
 
 /// <summary>An upload or a single result was added to the outbox.</summary>
-internal sealed record Uploaded(ShardId Shard, string Topic, string Key, ReadOnlyMemory<byte> Value) : ShardEvent(Shard);
+internal sealed record Uploaded(ShardId Shard, string Topic, string Key, ReadOnlyMemory<byte> Value, BatchRevision? Revision = null) : ShardEvent(Shard);
 
 /// <summary>Records of a partition were applied after related records with a later timestamp.</summary>
 internal sealed record RecordsOutOfOrder(ShardId Shard, TopicPartition Partition, int Count) : ShardEvent(Shard);

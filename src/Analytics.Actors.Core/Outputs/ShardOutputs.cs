@@ -111,7 +111,8 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
 
     /// <summary>Adds an output record to the outbox and returns its origin. If the record is too large, writes a dead letter and returns null.</summary>
     /// <param name="traces">The trace contexts of the records that caused the output.</param>
-    public Origin? Upload(string topic, string key, byte[] value, string batchId, long nowMs, TraceParents traces = default)
+    /// <param name="revision">Null for a single result.</param>
+    public Origin? Upload(string topic, string key, byte[] value, string batchId, long nowMs, TraceParents traces = default, BatchRevision? revision = null)
     {
         if (FindExcess(topic, key, value.Length, batchId) is { } excess)
         {
@@ -120,8 +121,8 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
             return null;
         }
 
-        var origin = Add(topic, key, value, batchId, nowMs, traces);
-        Raise(new Uploaded(shard, topic, key, value));
+        var origin = Add(topic, key, value, batchId, nowMs, traces, revision);
+        Raise(new Uploaded(shard, topic, key, value, revision));
         return origin;
     }
 
@@ -276,13 +277,18 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
         return new TopicPartition(channel, to);
     }
 
-    private Origin Add(string topic, string key, byte[] value, string batchId, long nowMs, TraceParents traces)
+    private Origin Add(string topic, string key, byte[] value, string batchId, long nowMs, TraceParents traces, BatchRevision? revision = null)
     {
         var keyBytes = System.Text.Encoding.UTF8.GetBytes(key);
         var destination = new TopicPartition(topic, Murmur2.Partition(keyBytes, settings.PartitionsOf(topic)));
         var origin = new Origin(settings.StoreId, shard, destination.Partition, Outbox.NextSequence(destination));
         var written = KeyValuePair.Create(Header.Origin, origin.ToString());
-        KeyValuePair<string, string>[] headers = batchId.Length > 0 ? [written, new(Header.Batch, batchId)] : [written];
+        KeyValuePair<string, string>[] headers = revision switch
+        {
+            { } upload => [written, new(Header.Batch, batchId), upload.RevisionHeader, upload.CompleteHeader],
+            _ when batchId.Length > 0 => [written, new(Header.Batch, batchId)],
+            _ => [written],
+        };
         if (traces.Newest is not null) headers = [.. headers, .. traces.All.Select(trace => KeyValuePair.Create(Header.TraceParent, trace))];
         Outbox.Add(new OutboxEntry(destination, origin.Sequence, keyBytes, value, headers, nowMs));
         return origin;

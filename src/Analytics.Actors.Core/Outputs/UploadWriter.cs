@@ -18,10 +18,11 @@ internal static class UploadWriter
     /// </summary>
     /// <param name="results">Station ids and result objects, in the order of the expected stations.</param>
     /// <param name="isReprocessed">Adds <c>"reprocessed": true</c>, because an earlier upload may have the same id and revision.</param>
+    /// <param name="isComplete">Adds <c>complete</c>. A handler's call and its dead letter keep only these bytes, and the payload needs the flag.</param>
     public static byte[] Batch(
         string batchId, string module, UploadFormat format, in SmallList<KeyValuePair<string, ReadOnlyMemory<byte>>> results,
         int expected, in SmallList<string> failed, in SmallList<string> missing, int revision, in Provenance provenance, long nowMs,
-        bool isReprocessed = false)
+        bool isReprocessed = false, bool? isComplete = null)
     {
         using var json = new PooledBuffer();
         json.Add("{\"batch_id\":"u8).AddString(batchId).Add(",\"module\":"u8).AddString(module).Add(",\"timestamp\":"u8).AddNumber(nowMs / 1000.0)
@@ -30,6 +31,7 @@ internal static class UploadWriter
         json.Add(format == UploadFormat.Legacy ? "],\"stations_count\":"u8 : "],\"station_count\":"u8).AddNumber(results.Count)
             .Add(",\"expected_count\":"u8).AddNumber(expected).Add(",\"failed\":"u8).AddStrings(failed).Add(",\"missing\":"u8).AddStrings(missing)
             .Add(",\"revision\":"u8).AddNumber(revision);
+        if (isComplete is { } complete) json.Add(complete ? ",\"complete\":true"u8 : ",\"complete\":false"u8);
         return Write(provenance, json).Add(isReprocessed ? ",\"reprocessed\":true}"u8 : "}"u8).ToArray();
     }
 

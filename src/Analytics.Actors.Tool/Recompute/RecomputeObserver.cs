@@ -80,7 +80,9 @@ internal sealed class RecomputeObserver(RecomputeRequest request, PastCalls call
         }
 
         var json = upload.Write(new UploadChanges(request.Station, renamed, request.PipelineVersion));
-        uploads.Add(new SpooledUpload(renamed ?? upload.BatchHeader ?? TimeId(upload.Key, nowMs), json));
+        var lacksStations = request.Station is not null && (upload.Revision > 1 || upload.Outcomes().Skip(1).Any());
+        var isComplete = uploaded.Revision is { IsComplete: true } && !lacksStations;
+        uploads.Add(new SpooledUpload(renamed ?? upload.BatchHeader ?? TimeId(upload.Key, nowMs), json, isComplete));
         Results += request.Station is null ? upload.ResultCount : Math.Min(1, upload.ResultCount);
     }
 

@@ -124,6 +124,12 @@ internal sealed class RecomputePublisher(KafkaTarget target, RecomputeRequest re
                     new(Header.Origin, Encoding.UTF8.GetBytes(origin.ToString())), new(Header.Recomputed, "true"u8.ToArray()),
                     new(upload.BatchHeader is null ? RecomputedUpload.ResultIdHeader : Header.Batch, Encoding.UTF8.GetBytes(spooled.Id)),
                 ];
+                if (upload.BatchId is not null)
+                {
+                    var place = new BatchRevision(revision, spooled.IsComplete);
+                    headers = [.. headers, ToHeader(place.RevisionHeader), ToHeader(place.CompleteHeader)];
+                }
+
                 if (handler is not null) headers = [.. headers, new(PayloadMark.Header, Encoding.UTF8.GetBytes($"{PayloadMark.Of(upload, revision)}"))];
                 var sent = new TaskCompletionSource<SendOutcome>(TaskCreationOptions.RunContinuationsAsynchronously);
                 // With the time of the original upload, retention would remove the record early, or the broker would refuse it.
@@ -140,6 +146,8 @@ internal sealed class RecomputePublisher(KafkaTarget target, RecomputeRequest re
         {
             progress.Clear();
         }
+
+        static RecordHeader ToHeader(KeyValuePair<string, string> header) => new(header.Key, Encoding.UTF8.GetBytes(header.Value));
 
         async Task AwaitOldestAsync()
         {

@@ -39,7 +39,8 @@ internal sealed class RecomputeSpool<T>(Action<BinaryWriter, T> write, Func<Bina
 
 /// <summary>A recomputed upload that waits in a spool.</summary>
 /// <param name="Id">The batch id, or an id that tells a single result from the station's other results.</param>
-internal readonly record struct SpooledUpload(string Id, byte[] Json)
+/// <param name="IsComplete">True if the upload completes its batch.</param>
+internal readonly record struct SpooledUpload(string Id, byte[] Json, bool IsComplete = true)
 {
     public static RecomputeSpool<SpooledUpload> NewSpool() => new(
         (writer, upload) =>
@@ -47,6 +48,7 @@ internal readonly record struct SpooledUpload(string Id, byte[] Json)
             writer.Write(upload.Id);
             writer.Write(upload.Json.Length);
             writer.Write(upload.Json);
+            writer.Write(upload.IsComplete);
         },
-        reader => new SpooledUpload(reader.ReadString(), reader.ReadBytes(reader.ReadInt32())));
+        reader => new SpooledUpload(reader.ReadString(), reader.ReadBytes(reader.ReadInt32()), reader.ReadBoolean()));
 }

@@ -19,6 +19,7 @@ internal sealed class OutcomeChecker(Cluster cluster, Workload workload, IReadOn
     private readonly Dictionary<(string Module, string BatchId, string Station), BatchOutcome> outcomes = [];
     private readonly Dictionary<(string Module, string BatchId), List<JsonElement>> uploads = [];
     private readonly HashSet<(string Module, string BatchId)> forgotten = [];
+    private readonly HashSet<(string Module, string BatchId)> declaredComplete = [];
     private readonly HashSet<string> skippedBatches = [];
 
     public void Verify(bool isAtRest, Action<Finding> report)
@@ -168,6 +169,11 @@ internal sealed class OutcomeChecker(Cluster cluster, Workload workload, IReadOn
             if (root.GetProperty("revision").GetInt32() != revisions.Count)
                 report(new Finding($"batch {key.Item1} {key.Item2}: revision {root.GetProperty("revision")} is its upload number {revisions.Count}",
                     key.Item2));
+            if (!entry.Headers.Contains(KeyValuePair.Create(Header.Revision, $"{revisions.Count}")))
+                report(new Finding($"batch {key.Item1} {key.Item2}: upload {revisions.Count} lacks its revision in the header", key.Item2));
+            if (declaredComplete.Contains(key))
+                report(new Finding($"batch {key.Item1} {key.Item2}: an upload follows the one that declared the batch complete", key.Item2));
+            if (entry.Headers.Contains(KeyValuePair.Create(Header.Complete, "true"))) declaredComplete.Add(key);
         }
 
         cluster.Checkers.Uploads = uploads.Values.Sum(revisions => revisions.Count);
@@ -268,6 +274,8 @@ internal sealed class OutcomeChecker(Cluster cluster, Workload workload, IReadOn
         }
 
         if (isComplete && revisions.Count > 1) Wrong("it was complete, and has a revision");
+        var hasAllOutcomes = isComplete || reported.Count == expected.Count;
+        if (hasAllOutcomes && revisions.Count > 0 && !declaredComplete.Contains(key)) Wrong("it has all outcomes, and no upload declares it complete");
         foreach (var station in expected)
         {
             var actual = OutcomeOf(key, station);

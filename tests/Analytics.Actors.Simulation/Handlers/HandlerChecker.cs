@@ -89,6 +89,9 @@ internal sealed class HandlerChecker(Cluster cluster)
             Report(call.BatchId, $"the upload for revision {call.Revision} of {call.Module} is not the value for the batch's results");
         else if (Encoding.UTF8.GetString(upload.Key!) != call.BatchId || !upload.Headers.Contains(KeyValuePair.Create(Header.Batch, call.BatchId)))
             Report(call.BatchId, $"the upload of {call.Module} lacks the batch id in its key or header");
+        else if (!upload.Headers.Contains(KeyValuePair.Create(Header.Revision, $"{call.Revision}"))
+            || !upload.Headers.Contains(KeyValuePair.Create(Header.Complete, JsonElement.Parse(call.Upload.Span).GetProperty("complete").GetRawText())))
+            Report(call.BatchId, $"the headers of revision {call.Revision} of {call.Module} differ from those of its batch");
     }
 
     // An event-time window may open again and restart its revisions, but the batch of a record cannot.

@@ -33,6 +33,9 @@ internal static class HandlerBugs
             call => call.Sequence = -call.Sequence),
         InCalls("handler-results-changed", "one-handler-outcome: a restored call has the results of its batch",
             call => call.Upload = ByteString.CopyFromUtf8(call.Upload.ToStringUtf8().Replace("\"S1\"", "\"S0\"", StringComparison.Ordinal))),
+        InCalls("handler-completeness-lost", "one-handler-outcome: a payload has the headers of its batch revision",
+            call => call.Upload = ByteString.CopyFromUtf8(
+                call.Upload.ToStringUtf8().Replace("\"complete\":true", "\"complete\":false", StringComparison.Ordinal))),
         InCheckpoint("handler-letter-truncated", "no-silent-loss: the dead letter of a failed handler holds all results", checkpoint => checkpoint with
         {
             DeadLettersAdded = [.. checkpoint.DeadLettersAdded

@@ -72,6 +72,8 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
         var outputs = await cluster.OutputsAsync("scale");
         var first = outputs.Where(fetched => fetched.Header("aa-batch") == batches[0]).Select(Json).ToList();
         first.Select(upload => (int)upload["revision"]!).ShouldBe([1_000_001, 1_000_003, 1_000_004]);
+        outputs.Where(fetched => fetched.Header("aa-batch") == batches[0]).Select(fetched => $"{fetched.Header("aa-revision")} {fetched.Header("aa-complete")}")
+            .ShouldBe(["1000001 true", "1000003 false", "1000004 true"]);
         first[1]["stations"]!.ToJsonString().ShouldBe("""[{"kw":1000,"station_id":"S2"}]""");
         (first[1]["missing"]!.AsArray().Count, (int)first[1]["expected_count"]!, (int)first[1]["station_count"]!).ShouldBe((0, 1, 1));
         first.ShouldAllBe(upload => (bool)upload["recomputed"]! && (int)upload["pipeline_version"]! == 1);

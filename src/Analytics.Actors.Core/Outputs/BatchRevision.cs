@@ -1,0 +1,12 @@
+using System.Globalization;
+
+namespace Analytics.Actors.Core.Outputs;
+
+/// <summary>The place of an upload in its batch. Headers carry it, because a batch handler can replace the whole value of the upload.</summary>
+/// <param name="IsComplete">True if no station of the batch has an outstanding outcome.</param>
+internal readonly record struct BatchRevision(int Number, bool IsComplete)
+{
+    public KeyValuePair<string, string> RevisionHeader => new(Header.Revision, Number.ToString(CultureInfo.InvariantCulture));
+
+    public KeyValuePair<string, string> CompleteHeader => new(Header.Complete, IsComplete ? "true" : "false");
+}
