@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -35,12 +36,16 @@ internal sealed record ModuleUpload(
 
     int ITailItem.Count => Payload is null ? Results.Count : 1;
 
+    // A batch id ends with the offset of its record, or with another number that grows.
+    long ITailItem.Sequence => long.TryParse(Batch.AsSpan((Batch?.LastIndexOf(':') ?? -1) + 1), CultureInfo.InvariantCulture, out var number) ? number : 0;
+
     /// <summary>The number of results beyond the requested limit.</summary>
     public int Omitted { get; init; }
 
     /// <summary>Returns null if the record is not an upload. Other applications may also write to the topic.</summary>
     /// <param name="batchHeader">The header <c>aa-batch</c>. It is also the key of a batch's upload, whatever the value is.</param>
-    public static ModuleUpload? Read(in LogRecord record, string? batchHeader = null)
+    /// <param name="revisionHeader">The header <c>aa-revision</c>, which earlier releases did not write.</param>
+    public static ModuleUpload? Read(in LogRecord record, string? batchHeader = null, string? revisionHeader = null)
     {
         try
         {
@@ -48,7 +53,11 @@ internal sealed record ModuleUpload(
             if (Read(value.RootElement) is not JsonObject upload) return null;
             var place = new TailPosition(record.TimestampMs, record.Partition.Partition, record.Offset);
             if (batchHeader is not null && record.Key is { } key && Encoding.UTF8.GetString(key.Span) == batchHeader && !IsStandard(upload))
-                return new ModuleUpload(place, batchHeader, 1, null, [], [], [], 0) { Payload = upload };
+            {
+                var revision = int.TryParse(revisionHeader, CultureInfo.InvariantCulture, out var number) ? number : 1;
+                return new ModuleUpload(place, batchHeader, revision, null, [], [], [], 0) { Payload = upload };
+            }
+
             return Read(upload, place) is { } read ? read with
             {
                 Version = upload["version"]?.ToString(),

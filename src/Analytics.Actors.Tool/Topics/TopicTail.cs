@@ -15,6 +15,9 @@ internal interface ITailItem
 
     /// <summary>The number of results or records that the item contributes to the requested count.</summary>
     int Count { get; }
+
+    /// <summary>Orders the items that were written in the same millisecond.</summary>
+    long Sequence => 0;
 }
 
 /// <summary>
@@ -78,7 +81,8 @@ internal sealed class TopicTail<T>(
             await Task.WhenAll(incomplete.Select(tail => ReadBackAsync(tail, step))).WaitAsync(cancellation).ConfigureAwait(false);
         }
 
-        return [.. tails.SelectMany(tail => tail.Found).OrderByDescending(found => found.Place)];
+        return [.. tails.SelectMany(tail => tail.Found)
+            .OrderByDescending(found => (found.Place.TimeMs, found.Sequence)).ThenByDescending(found => found.Place)];
     }
 
     /// <summary>Yields all items of the opened range, oldest first. The items of a partition stay in log order.</summary>

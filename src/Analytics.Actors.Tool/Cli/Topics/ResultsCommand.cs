@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Kafka;
@@ -84,7 +85,7 @@ internal sealed class ResultsCommand
         await using var reader = new TopicTail<ModuleUpload>(
             target.Kafka, target.Group, "results", configured.OutputTopic,
             (record, headers) => range.Contains(record.TimestampMs)
-                && ModuleUpload.Read(record, FetchedRecord.Find(headers, Core.Outputs.Header.Batch)) is { } upload
+                && ModuleUpload.Read(record, FetchedRecord.Find(headers, Header.Batch), FetchedRecord.Find(headers, Header.Revision)) is { } upload
                 && upload.IsRecomputed == isRecomputed
                 ? only is null ? upload : upload.Of(only)
                 : null);

@@ -1,0 +1,31 @@
+using System.Text;
+using Analytics.Actors.Core;
+using Analytics.Actors.Kafka;
+using Analytics.Actors.Kafka.Embedded;
+using Analytics.Actors.Tool.Topics;
+
+namespace Analytics.Actors.Tests.Tool.Topics;
+
+/// <summary>Tests how <c>analytics results</c> reads the latest uploads.</summary>
+[Trait("Tier", "Component")]
+public class UploadTailTests
+{
+    [Fact]
+    public async Task Uploads_of_one_millisecond_are_ordered_by_their_records_and_payloads_have_the_revision_of_their_header()
+    {
+        using var broker = EmbeddedBroker.Start(1, new Dictionary<string, int> { ["OUT"] = 2 });
+        var options = KafkaClientOptions.ForEmbeddedBroker(broker.BootstrapServers);
+        using var producer = new PartitionProducer(options);
+        foreach (var (partition, batch, revision) in new[] { (1, "T:0:9", "1"), (0, "T:0:10", "1"), (0, "T:0:10", "2") })
+        {
+            var sent = new TaskCompletionSource<SendOutcome>(TaskCreationOptions.RunContinuationsAsynchronously);
+            RecordHeader[] headers = [new("aa-batch", Encoding.UTF8.GetBytes(batch)), new("aa-revision", Encoding.UTF8.GetBytes(revision))];
+            producer.Send(new TopicPartition("OUT", partition), Encoding.UTF8.GetBytes(batch), "{}"u8.ToArray(), headers, 1_800_000_000_000, sent.SetResult);
+            await sent.Task;
+        }
+
+        await using var tail = new TopicTail<ModuleUpload>(options, "test", "results", "OUT",
+            (record, headers) => ModuleUpload.Read(record, FetchedRecord.Find(headers, "aa-batch"), FetchedRecord.Find(headers, "aa-revision")));
+        (await tail.NewestAsync(3, default))!.Select(upload => $"{upload.Batch}/{upload.Revision}").ShouldBe(["T:0:10/2", "T:0:10/1", "T:0:9/1"]);
+    }
+}
