@@ -86,6 +86,8 @@ internal sealed class PartitionInput(
     {
         var isNewIncarnation = Opening is not null && opening?.Incarnation != Opening.Incarnation;
         if (isNewIncarnation) times = NewTimes(shard, partition);
+        // Related partitions that open late together must wait for each other again.
+        if (Opening is null && opening is not null) Delivered();
         readAhead?.Rewind(isNewIncarnation);
         ReleaseRuns();
         Opening = opening;

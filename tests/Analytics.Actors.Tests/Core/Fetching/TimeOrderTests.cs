@@ -79,6 +79,17 @@ public sealed class TimeOrderTests
     }
 
     [Fact]
+    public void A_partition_that_opens_late_is_awaited_again()
+    {
+        var node = WithLeaderlessPrices();
+        node.Send(new SourceClosed(SecondPrices));
+        node.AdvanceWithEnds(35_000);
+        node.Core.WaitsOf(node.Shard.Id).ShouldHaveSingleItem().Stalled.ShouldBe(["PRICES[1]"]);
+        node.Send(new SourceOpened(new SourceOpening(SecondPrices, 0, 0, First: 0, SkipTo: null, new SourceRules(SecondPrices, 0, [new RulesFrom(0, 0)]))));
+        node.Core.WaitsOf(node.Shard.Id).SelectMany(wait => wait.Stalled).ShouldBeEmpty();
+    }
+
+    [Fact]
     public void A_stopped_partition_holds_nothing()
     {
         var node = WithLeaderlessPrices();
