@@ -20,11 +20,12 @@ internal sealed class OffsetLookup(KafkaClientOptions options, ClientLogger logg
     }
 
     /// <summary>Returns the committed offsets of the consumer's group. Partitions without a committed offset are omitted.</summary>
-    public Dictionary<TopicPartition, long> Committed(IConsumer<byte[]?, byte[]?> consumer, IReadOnlyCollection<TopicPartition> partitions)
+    public Dictionary<TopicPartition, long> Committed(
+        IConsumer<byte[]?, byte[]?> consumer, IReadOnlyCollection<TopicPartition> partitions, TimeSpan? limit = null)
     {
         var found = new Dictionary<TopicPartition, long>();
         if (partitions.Count == 0) return found;
-        foreach (var position in consumer.Committed(partitions.Select(partition => partition.ToClient()), timeout))
+        foreach (var position in consumer.Committed(partitions.Select(partition => partition.ToClient()), limit ?? timeout))
         {
             if (!position.Offset.IsSpecial) found[position.TopicPartition.ToCore()] = position.Offset.Value;
         }
@@ -36,12 +37,36 @@ internal sealed class OffsetLookup(KafkaClientOptions options, ClientLogger logg
     public Dictionary<TopicPartition, long> Committed(string group, IReadOnlyCollection<TopicPartition> partitions)
     {
         using var other = NewReader(group);
-        return Committed(other, partitions);
+        // If the ACLs deny access to the group, the request only times out, and the client reports the cause through Consume.
+        for (var limit = TimeSpan.FromMilliseconds(500); ; limit = timeout)
+        {
+            try
+            {
+                return Committed(other, partitions, limit);
+            }
+            catch (KafkaException failed) when (failed.Error.Code == ErrorCode.Local_TimedOut)
+            {
+                other.Consume(TimeSpan.Zero);
+                if (limit == timeout) throw;
+            }
+        }
     }
 
     /// <summary>Returns the offset for a time. The lookup reads records, so the consumer must have no assignment.</summary>
     public TimeOffset ForTime(IConsumer<byte[]?, byte[]?> consumer, TopicPartition partition, long timeMs) =>
         new TimeLookup(consumer, partition, Range(consumer, partition), timeout).Find(timeMs);
+
+    /// <summary>Returns the offset for the position earliest, latest or a timestamp.</summary>
+    public long Find(IConsumer<byte[]?, byte[]?> consumer, TopicPartition partition, StartPosition position)
+    {
+        if (position.Kind == StartKind.Latest) return Range(consumer, partition).High;
+        if (position.Kind == StartKind.Earliest) return Range(consumer, partition).Low;
+        if (position.Kind != StartKind.Timestamp) throw new ArgumentOutOfRangeException(nameof(position), position.Kind, "The log has no such position.");
+        var found = ForTime(consumer, partition, position.TimestampMs);
+        if (!found.IsExact)
+            logger.Warning($"The timestamps of {partition} are missing or have mixed units. Offset {found.Offset} may precede the requested time.");
+        return found.Offset;
+    }
 
     public IConsumer<byte[]?, byte[]?> NewReader(string group)
     {
@@ -49,41 +74,5 @@ internal sealed class OffsetLookup(KafkaClientOptions options, ClientLogger logg
         // A log may end in transaction markers that no record follows.
         configuration["enable.partition.eof"] = "true";
         return ClientConversions.NewConsumer(configuration, options.Tokens, logger);
-    }
-}
-
-/// <summary>
-/// Resolves a topic's configured start position to an offset. An instance serves one assignment and fetches another group's offsets only once.
-/// </summary>
-internal sealed class StartLookup(OffsetLookup lookup, ClientLogger logger)
-{
-    private readonly Dictionary<string, Dictionary<TopicPartition, long>> groups = [];
-
-    /// <param name="all">All partitions that are being looked up, so that one request covers them.</param>
-    public long Find(
-        IConsumer<byte[]?, byte[]?> consumer, TopicPartition partition, StartPosition start, IReadOnlyCollection<TopicPartition> all)
-    {
-        switch (start.Kind)
-        {
-            case StartKind.Latest:
-                return lookup.Range(consumer, partition).High;
-            case StartKind.Earliest:
-                return lookup.Range(consumer, partition).Low;
-            case StartKind.Timestamp:
-                var found = lookup.ForTime(consumer, partition, start.TimestampMs);
-                if (!found.IsExact)
-                    logger.Warning($"The timestamps of {partition} are missing or have mixed units. Offset {found.Offset} may precede the requested time.");
-                return found.Offset;
-            case StartKind.Group:
-                var group = start.Group ?? throw new ArgumentException("A start position of kind Group requires a group name.", nameof(start));
-                if (!groups.TryGetValue(group, out var taken)) groups[group] = taken = lookup.Committed(group, all);
-                if (taken.TryGetValue(partition, out var offset)) return offset;
-                var low = lookup.Range(consumer, partition).Low;
-                logger.Warning(
-                    $"Consumer group {group} has no committed offset for {partition}. Starting at the earliest offset, {low}, so that no record is skipped.");
-                return low;
-            default:
-                throw new ArgumentOutOfRangeException(nameof(start), start.Kind, "Unknown kind of start position.");
-        }
     }
 }

@@ -83,6 +83,20 @@ internal sealed class PositionLookup : IDisposable
     public Task<IReadOnlyDictionary<TopicPartition, long>> CommittedAsync(IReadOnlyCollection<TopicPartition> partitions) =>
         QueryAsync<IReadOnlyDictionary<TopicPartition, long>>("fetch the committed offsets", () => lookup.Committed(reader, partitions));
 
+    /// <summary>Returns the committed offsets of another group, or null if the ACLs deny access to that group.</summary>
+    public Task<Dictionary<TopicPartition, long>?> CommittedAsync(string other, IReadOnlyCollection<TopicPartition> partitions) =>
+        QueryAsync($"fetch the offsets of consumer group {other}", () =>
+        {
+            try
+            {
+                return lookup.Committed(other, partitions);
+            }
+            catch (KafkaException denied) when (denied.Error.Code == ErrorCode.GroupAuthorizationFailed)
+            {
+                return null;
+            }
+        });
+
     /// <summary>
     /// Returns the range of each log, and the digest of the record at each given offset if it exists. Waiting requests are combined, so a node that is
     /// assigned twenty shards needs one or two queries instead of twenty.
@@ -132,9 +146,9 @@ internal sealed class PositionLookup : IDisposable
         });
     }
 
-    /// <summary>Resolves a user-specified position to an offset: earliest, latest, a timestamp, or another group's offset.</summary>
+    /// <summary>Resolves a user-specified position to an offset: earliest, latest or a timestamp.</summary>
     public Task<long> FindAsync(TopicPartition partition, StartPosition place) =>
-        QueryOffsetAsync(partition, () => new StartLookup(lookup, logger).Find(reader, partition, place, [partition]));
+        QueryOffsetAsync(partition, () => lookup.Find(reader, partition, place));
 
     /// <summary>Returns the offset for a time, whichever unit the timestamps of the partition have.</summary>
     public Task<TimeOffset> FindTimeAsync(TopicPartition partition, long timeMs) =>

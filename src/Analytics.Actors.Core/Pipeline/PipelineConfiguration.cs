@@ -348,7 +348,8 @@ internal enum StartKind { Latest, Earliest, Timestamp, Group, Stop }
 /// <param name="Kind">How the first offset is chosen.</param>
 /// <param name="TimestampMs">For a start by timestamp, the time in Unix milliseconds.</param>
 /// <param name="Group">For a start by group, the consumer group whose committed offsets are adopted.</param>
-internal sealed record StartPosition(StartKind Kind, long TimestampMs = 0, string? Group = null);
+/// <param name="Fallback">For a start by group, where a partition without a committed offset starts: earliest or latest.</param>
+internal sealed record StartPosition(StartKind Kind, long TimestampMs = 0, string? Group = null, StartKind Fallback = StartKind.Earliest);
 
 /// <summary>The configuration of one topic. Durations are in milliseconds.</summary>
 internal sealed record TopicConfiguration

@@ -330,9 +330,16 @@ internal static class TopicReader
         return field;
     }
 
-    private static StartPosition ReadStart(ConfigurationObject section, StartKind usual, LocalClock timeZone) =>
-        ReadPosition(section, "start", usual, StartKind.Stop, timeZone,
+    private static StartPosition ReadStart(ConfigurationObject section, StartKind usual, LocalClock timeZone)
+    {
+        var start = ReadPosition(section, "start", usual, StartKind.Stop, timeZone,
             "must be \"latest\", \"earliest\", \"timestamp:TIME\" (TIME such as 2025-11-04T00:00:00+08:00) or \"group:NAME\"");
+        var value = section.Find("startFallback");
+        var fallback = value?.Choice(("earliest", StartKind.Earliest), ("latest", StartKind.Latest));
+        if (start.Kind == StartKind.Group) return start with { Fallback = fallback ?? start.Fallback };
+        value?.Warn("has no effect, because \"start\" is not \"group:NAME\"");
+        return start;
+    }
 
     private static StartPosition ReadOutOfRange(ConfigurationObject section, LocalClock timeZone) =>
         ReadPosition(section, "outOfRange", StartKind.Stop, StartKind.Group, timeZone,

@@ -172,7 +172,7 @@ internal sealed record ConfigurationPlan(
                 after.Triggers ? "its records trigger module calls" : "its records stop triggering module calls"));
         if (before.OutOfRange != after.OutOfRange || before.Start != after.Start)
             changes.Add(new(
-                what, written.Of("start", "outOfRange"), "applies when a partition has no stored offset or its offset is out of range"));
+                what, written.Of("start", "startFallback", "outOfRange"), "applies when a partition has no stored offset or its offset is out of range"));
         if (before.Order != after.Order) changes.Add(new(what, written.Of("order"), "applies to the records that are not processed yet"));
         if (before.WarmMs != after.WarmMs)
             changes.Add(new(what, written.Of("warm"),

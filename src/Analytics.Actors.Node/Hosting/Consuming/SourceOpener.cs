@@ -288,8 +288,9 @@ internal sealed class SourceOpener : IAsyncDisposable
             foreach (var partition in wanted.Where(partition => !openings.TryGetValue(partition, out var opened)
                 || (rows.TryGetValue(partition, out var row) && (opened.Incarnation < row.Incarnation || row.TopicId != (embeddedId ?? row.TopicId)))))
                 unopened.TryAdd(partition, new object());
-            await PinStartsAsync(rows.Values, partitions).ConfigureAwait(false);
-            if (!unopened.IsEmpty) await OpenAsync(unopened.ToDictionary(), rows, partitions).ConfigureAwait(false);
+            var groups = await FetchGroupOffsetsAsync(rows).ConfigureAwait(false);
+            await PinStartsAsync(rows.Values, partitions, groups).ConfigureAwait(false);
+            if (!unopened.IsEmpty) await OpenAsync(unopened.ToDictionary(), rows, partitions, groups).ConfigureAwait(false);
         }
         finally
         {
@@ -297,11 +298,39 @@ internal sealed class SourceOpener : IAsyncDisposable
         }
     }
 
-    private async Task PinStartsAsync(IEnumerable<PartitionRow> rows, IReadOnlyDictionary<string, int> partitions)
+    // A refused partition is not opened in this poll, and the next poll requests it again.
+    private async Task<GroupOffsets> FetchGroupOffsetsAsync(Dictionary<TopicPartition, PartitionRow> rows)
     {
+        Dictionary<TopicPartition, string> wanted = [];
+        foreach (var partition in unopened.Keys.Where(partition => !rows.ContainsKey(partition) || rows[partition].Next < 0))
+        {
+            if (topics.GetValueOrDefault(partition.Topic)?.Start.Group is { } group && !IsGrown(partition, rows, topicId: "")) wanted.Add(partition, group);
+        }
+
+        var groups = await GroupOffsets.FetchAsync(wanted, lookup).ConfigureAwait(false);
+        foreach (var partition in wanted.Keys)
+        {
+            if (groups.RefusalOf(partition) is not { } refusal) continue;
+            unopened.TryRemove(partition, out _);
+            observer.PartitionStopped(partition, refusal);
+        }
+
+        if (wanted.Keys.Any(unopened.ContainsKey)) groups.Warnings.ForEach(observer.Warn);
+        return groups;
+    }
+
+    // True if the partition was added, or its topic was created, after the topic was first seen.
+    private bool IsGrown(TopicPartition partition, Dictionary<TopicPartition, PartitionRow> rows, string topicId) => !rows.ContainsKey(partition)
+        && (awaited.ContainsKey(partition.Topic) || starts.GetValueOrDefault(partition.Topic)?.Precedes(partition.Partition, topicId) == true
+            || rows.Values.Any(row => row.Partition.Topic == partition.Topic && partition.Partition >= row.PartitionCount));
+
+    private async Task PinStartsAsync(IEnumerable<PartitionRow> rows, IReadOnlyDictionary<string, int> partitions, GroupOffsets groups)
+    {
+        // After a refusal, the old consumers may run again. A pinned start would repeat what they process.
+        var refused = groups.Offsets.Keys.Where(partition => groups.RefusalOf(partition) is not null).Select(partition => partition.Topic);
         var positioned = rows.Where(row => row.Next >= 0).CountBy(row => row.Partition.Topic).ToDictionary();
         var waiting = topics.Values.Where(topic => topic.Start.Kind != StartKind.Earliest).Select(topic => topic.Name)
-            .Where(topic => positioned.GetValueOrDefault(topic) < partitions.GetValueOrDefault(topic, 1)).ToList();
+            .Where(topic => positioned.GetValueOrDefault(topic) < partitions.GetValueOrDefault(topic, 1)).Except(refused).ToList();
         var pinned = await topicStarts.PinAsync([.. waiting.Except(starts.Keys)], stopping.Token).ConfigureAwait(false);
         starts = waiting.ToDictionary(topic => topic, topic => pinned.GetValueOrDefault(topic) ?? starts[topic]);
     }
@@ -310,12 +339,11 @@ internal sealed class SourceOpener : IAsyncDisposable
         Enumerable.Range(0, count).Select(partition => new TopicPartition(topic, partition));
 
     private async Task OpenAsync(
-        Dictionary<TopicPartition, object> requests, Dictionary<TopicPartition, PartitionRow> rows, IReadOnlyDictionary<string, int> counted)
+        Dictionary<TopicPartition, object> requests, Dictionary<TopicPartition, PartitionRow> rows, IReadOnlyDictionary<string, int> counted,
+        GroupOffsets groups)
     {
         var ids = await lookup.TopicIdsAsync([.. requests.Keys.Select(partition => partition.Topic).Distinct(StringComparer.Ordinal)]).ConfigureAwait(false);
         var partitions = requests.Keys.Where(partition => ids.ContainsKey(partition.Topic)).ToList();
-        // The partition count of each topic when it was first seen.
-        var firstCounts = rows.Values.GroupBy(row => row.Partition.Topic).ToDictionary(known => known.Key, known => known.Min(row => row.PartitionCount));
         // Include the uncommitted positions of this node's shards, because the log may have lost exactly the records read since the last checkpoint.
         var read = await shards.SelectManyAsync(shard => shard.Positions.Values).WaitAsync(stopping.Token).ConfigureAwait(false);
         var positions = stored.Select(position => position.Position).Concat(read).ToLookup(position => position.Partition);
@@ -325,9 +353,7 @@ internal sealed class SourceOpener : IAsyncDisposable
             Positions = [.. positions[partition]],
             TopicId = ids[partition.Topic],
             IsEmbedded = embeddedId is not null,
-            IsGrown = !rows.ContainsKey(partition)
-                && (awaited.ContainsKey(partition.Topic) || partition.Partition >= firstCounts.GetValueOrDefault(partition.Topic, int.MaxValue)
-                    || starts.GetValueOrDefault(partition.Topic)?.Precedes(partition.Partition, ids[partition.Topic]) == true),
+            IsGrown = IsGrown(partition, rows, ids[partition.Topic]),
             Start = topics[partition.Topic].Start,
         });
         // Query the logs after the positions, so that no position is beyond the end of an intact log.
@@ -340,7 +366,7 @@ internal sealed class SourceOpener : IAsyncDisposable
             var row = known.Row ?? new PartitionRow(partition, counted.GetValueOrDefault(partition.Topic), 0);
             try
             {
-                points.Add(await ResolveAsync(row, known).ConfigureAwait(false));
+                points.Add(await ResolveAsync(row, known, groups).ConfigureAwait(false));
             }
             catch (BrokerUnavailableException)
             {
@@ -379,7 +405,7 @@ internal sealed class SourceOpener : IAsyncDisposable
         }
     }
 
-    private async Task<ResumePoint> ResolveAsync(PartitionRow row, IncarnationFacts facts)
+    private async Task<ResumePoint> ResolveAsync(PartitionRow row, IncarnationFacts facts, GroupOffsets groups)
     {
         switch (SourceIncarnation.Decide(facts))
         {
@@ -387,7 +413,7 @@ internal sealed class SourceOpener : IAsyncDisposable
                 return await KeepAsync(same with { IsSeekRequested = false }, facts).ConfigureAwait(false);
             case IncarnationDecision.First(var at, var incarnation):
                 var start = starts.GetValueOrDefault(row.Partition.Topic);
-                var first = await topicStarts.FirstOffsetAsync(row.Partition, at, start, facts.Log).ConfigureAwait(false);
+                var first = await topicStarts.FirstOffsetAsync(row.Partition, at, start, facts.Log, groups).ConfigureAwait(false);
                 var begun = row with { Incarnation = incarnation, Next = first, TopicId = facts.TopicId, LastTimestampMs = -1, LastChecksum = 0 };
                 // Retention may have removed records while the partition was waiting to be opened.
                 if (first < facts.Log.Low) return await KeepAsync(begun, facts).ConfigureAwait(false);

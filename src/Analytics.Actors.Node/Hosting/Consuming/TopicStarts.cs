@@ -65,19 +65,36 @@ internal sealed class TopicStarts(ICheckpointStore store, PositionLookup lookup,
     }
 
     /// <summary>Returns the first offset to consume in a partition that has no position yet.</summary>
-    public async Task<long> FirstOffsetAsync(TopicPartition partition, StartPosition position, TopicStart? start, LogRange log)
+    public async Task<long> FirstOffsetAsync(TopicPartition partition, StartPosition position, TopicStart? start, LogRange log, GroupOffsets groups)
     {
-        if (start is null || position.Kind is not (StartKind.Latest or StartKind.Group))
-            return await lookup.FindAsync(partition, position, log).ConfigureAwait(false);
         if (position.Kind == StartKind.Latest) return await LatestAsync(partition, start, log).ConfigureAwait(false);
-
-        // The other group may have continued since the start. An offset beyond the log is left to the out-of-range policy.
-        var committed = await lookup.FindAsync(partition, position, log).ConfigureAwait(false);
-        return committed <= log.Low || committed > log.High ? committed : Math.Min(committed, await LatestAsync(partition, start, log).ConfigureAwait(false));
+        if (position.Kind != StartKind.Group) return await lookup.FindAsync(partition, position, log).ConfigureAwait(false);
+        if (!groups.Offsets.TryGetValue(partition, out var found))
+            throw new BrokerUnavailableException($"Cannot fetch the offset of consumer group {position.Group} for {partition}.");
+        if (found is not { } committed) return await FallbackAsync(partition, position, start, log).ConfigureAwait(false);
+        // An offset beyond the log is left to the out-of-range policy.
+        if (committed <= log.Low || committed > log.High) return committed;
+        var latest = await LatestAsync(partition, start, log).ConfigureAwait(false);
+        if (committed <= latest) return committed;
+        warn($"Consumer group {position.Group} has continued to offset {committed} of {partition} since consumption of this topic began. "
+            + $"The cluster starts at offset {latest}, so both process the records in between.");
+        return latest;
     }
 
-    private async Task<long> LatestAsync(TopicPartition partition, TopicStart start, LogRange log)
+    private async Task<long> FallbackAsync(TopicPartition partition, StartPosition position, TopicStart? start, LogRange log)
     {
+        var isLatest = position.Fallback == StartKind.Latest;
+        var first = isLatest ? await LatestAsync(partition, start, log).ConfigureAwait(false) : log.Low;
+        if (log.Low == log.High) return first;
+        warn($"Consumer groups {position.Group} and {position.Group}-{partition.Topic} have no committed offset for {partition}. "
+            + $"Starting at the {(isLatest ? "latest" : "earliest")} offset, {first}, as \"startFallback\" specifies. "
+            + "To start elsewhere, run \"analytics positions set\".");
+        return first;
+    }
+
+    private async Task<long> LatestAsync(TopicPartition partition, TopicStart? start, LogRange log)
+    {
+        if (start is null) return log.High;
         if (start.EndOf(partition.Partition) is { } end)
         {
             if (end <= log.High) return end;
