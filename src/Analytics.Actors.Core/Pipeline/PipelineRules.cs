@@ -37,7 +37,7 @@ internal static class PipelineRules
             if (module is { Enabled: true, Handler: not null }) CheckHandlerOutput(module, resolved, topics, problems);
             if (module.Span is not null) ValidateSpans(module, modules[name], topics);
             // This problem often follows from another one, such as a wrong scope. It is therefore reported only if there are no other problems.
-            if (problems.Errors.Count == 0) RejectUntriggered(module, modules[name], topics);
+            if (problems.Errors.Count == 0 && module.Enabled) RejectUntriggered(module, modules[name], topics);
         }
 
         return resolved;
@@ -68,7 +68,8 @@ internal static class PipelineRules
             else merged.Add(output);
         }
 
-        if (draft.Topics.Count == 0 && draft.DependsOn.Count == 0)
+        // A disabled module may only name the output topic of another service.
+        if (draft.Module.Enabled && draft.Topics.Count == 0 && draft.DependsOn.Count == 0)
         {
             Reject(draft, "topics", "", "a module requires at least one entry in \"topics\" or \"dependsOn\"");
         }

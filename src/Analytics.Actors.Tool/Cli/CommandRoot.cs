@@ -391,14 +391,19 @@ internal static class CommandRoot
         var encoding = EncodingOption();
         var force = new Option<bool>("--force") { Description = "Overwrite existing output files." };
         var json = new Option<bool>("--json") { Description = "Print the report as JSON." };
+        var models = new Option<string[]>("--shipped-module")
+        {
+            Description = "Also enable this shipped module. It uploads to your output topic of that module. Can be repeated.",
+            HelpName = "NAME",
+        };
         var command = new Command("import", "Convert a configuration of the Python library, and report the outcome for each key.")
         {
-            file, encoding, node, pipeline, force, json,
+            file, encoding, node, pipeline, models, force, json,
         };
         command.SetAction(parse =>
             ConfigImport.Run(
                 parse.GetValue(file)!, parse.GetValue(node)!, parse.GetValue(pipeline)!, parse.GetValue(force), parse.GetValue(json),
-                parse.InvocationConfiguration.Output, parse.GetValue(encoding)));
+                parse.InvocationConfiguration.Output, parse.GetValue(encoding), models: parse.GetValue(models)));
         HelpWithExamples.AddTo(command, """
             Examples:
               analytics config import /opt/analysis/config.py

@@ -3,10 +3,8 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Configuration;
-using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
-using Analytics.Actors.Tool.Authoring;
 using Analytics.Actors.Tool.Import;
 
 namespace Analytics.Actors.Tool.Cli.Authoring;
@@ -17,7 +15,6 @@ namespace Analytics.Actors.Tool.Cli.Authoring;
 /// </summary>
 internal static class ConfigImport
 {
-    private const string Brokers = "KAFKA_BOOTSTRAP_SERVERS";
     private static readonly JsonDocumentOptions Lenient = new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
 
     /// <summary>
@@ -26,10 +23,11 @@ internal static class ConfigImport
     /// <param name="encoding">The file's encoding as the user specified it, or null to detect it.</param>
     /// <param name="environment">The variables that may name the Python interpreter for reading a Python file. Null selects this process's
     /// environment.</param>
+    /// <param name="models">The shipped modules to enable.</param>
     /// <returns>Always 0.</returns>
     public static int Run(
         string file, string nodeFile, string pipelineFile, bool force, bool json, TextWriter output,
-        string? encoding = null, IReadOnlyDictionary<string, string>? environment = null)
+        string? encoding = null, IReadOnlyDictionary<string, string>? environment = null, IReadOnlyList<string>? models = null)
     {
         InputFiles.CheckEncoding(encoding);
         var problems = new ConfigurationProblems(file);
@@ -47,21 +45,17 @@ internal static class ConfigImport
             throw new BadArgumentsException(
                 $"{file} contains no configuration of the Python library."
                 + string.Concat(source.Unparsed.Select(part => $"{Environment.NewLine}line {part.Line}: {part.Why}")));
-        var defaults =
-            (JsonObject)JsonNode.Parse(
-                InputFiles.Json(File.Exists(InputFiles.PipelinePath) ? InputFiles.PipelinePath : InputFiles.ShippedPipeline),
-                documentOptions: Lenient)!;
-        var imported = PythonImport.Run(source, defaults);
+        var shipped = (JsonObject)JsonNode.Parse(InputFiles.Json(InputFiles.ShippedPipeline), documentOptions: Lenient)!;
+        var names = shipped["modules"]!.AsObject().Select(module => module.Key).ToList();
+        if (models?.FirstOrDefault(model => !names.Contains(model)) is { } unknown)
+            throw new BadArgumentsException($"--shipped-module: {unknown} is not a shipped module. Use one of: {string.Join(", ", names)}.");
+        var imported = PythonImport.Run(source, shipped, [.. models?.Distinct() ?? []]);
         imported.Node["pipeline"] = Path.GetRelativePath(
             Path.GetDirectoryName(Path.GetFullPath(nodeFile))!, Path.GetFullPath(pipelineFile));
-        var node = imported.Node.ToJsonString(ReadableJson.Indented);
-        var pipeline = imported.Pipeline.ToJsonString(ReadableJson.Indented);
-        var hasBrokers = imported.Node["kafka"]?["bootstrapServers"] is not null;
-        var remarks = ImportRemarks.Of(source, imported, nodeFile, pipelineFile);
-        Write(file, nodeFile, node, pipelineFile, pipeline, hasBrokers, remarks);
-        if (json) output.WriteLine(
-            Report(nodeFile, pipelineFile, imported, source.Unparsed, remarks, hasBrokers).ToJsonString(ReadableJson.Indented));
-        else PrintReport(nodeFile, pipelineFile, imported, source.Unparsed, remarks, hasBrokers, output);
+        var report = new ImportReport(nodeFile, pipelineFile, imported, source.Unparsed, ImportRemarks.Of(source, imported, nodeFile, pipelineFile));
+        Write(file, report);
+        if (json) output.WriteLine(report.ToJson().ToJsonString(ReadableJson.Indented));
+        else report.Print(output);
         return 0;
     }
 
@@ -92,10 +86,11 @@ internal static class ConfigImport
     }
 
     // The output must pass the startup validation. That validation reads a file, so a draft is written first.
-    private static void Write(
-        string file, string nodeFile, string node, string pipelineFile, string pipeline, bool hasBrokers,
-        IReadOnlyList<ImportRemark> remarks)
+    private static void Write(string file, ImportReport report)
     {
+        var (nodeFile, pipelineFile, imported, _, remarks) = report;
+        var node = imported.Node.ToJsonString(ReadableJson.Indented);
+        var pipeline = imported.Pipeline.ToJsonString(ReadableJson.Indented);
         var read = ConfigurationFile.ReadPipeline(pipeline, pipelineFile);
         List<ConfigurationProblem> problems = [.. read.Problems];
         var draft = nodeFile + ".new";
@@ -104,7 +99,7 @@ internal static class ConfigImport
             File.WriteAllText(draft, node + "\n");
             // Brokers that are not known yet are specified at startup. A placeholder lets everything else be validated.
             var options = NodeConfiguration.Read(
-                draft, hasBrokers ? new() : new Dictionary<string, string> { [Brokers] = "named.later:9092" }, []);
+                draft, report.HasBrokers ? new() : new Dictionary<string, string> { [ImportReport.BrokersVariable] = "named.later:9092" }, []);
             problems.AddRange(options.Problems.Select(problem => problem with { File = nodeFile }));
             if (read.Configuration is not null && options.Options is not null)
                 problems.AddRange(PipelineCheck.Compare(pipelineFile, read.Configuration, options.Options));
@@ -126,63 +121,16 @@ internal static class ConfigImport
 
         throw new BadArgumentsException(
             string.Join(Environment.NewLine,
-                [$"Cannot import {file}. No files were written. Fix these problems:", .. problems.Select(problem => problem.ToString()),
+                [$"Cannot import {file}. No files were written. Fix these problems in {file}:", .. problems.Select(problem => Describe(problem, report)),
                     .. remarks.Select(remark => $"{file} line {remark.Line}: {remark.Text}")]));
     }
 
-    private static void PrintReport(
-        string nodeFile, string pipelineFile, ImportResult imported, IReadOnlyList<UnparsedLine> rest, IReadOnlyList<ImportRemark> remarks,
-        bool hasBrokers,
-        TextWriter output)
+    // The written files do not exist, so a problem names the key of the source that it comes from.
+    private static string Describe(ConfigurationProblem problem, ImportReport report)
     {
-        foreach (var (outcome, title) in new[] { (KeyOutcome.Taken, "Imported"), (KeyOutcome.NotNeeded, "Not needed"),
-            (KeyOutcome.Refused, "Cannot be imported"), (KeyOutcome.NotKnown, "Value unknown, not written") })
-        {
-            var keys = imported.Keys.Where(key => key.Outcome == outcome).ToList();
-            if (keys.Count == 0) continue;
-            output.WriteLine($"{title}:");
-            foreach (var key in keys) output.WriteLine($"  {key.Key}: {key.Text}");
-        }
-
-        if (remarks.Count > 0) output.WriteLine("Review these lines:");
-        foreach (var remark in remarks) output.WriteLine($"  line {remark.Line}: {remark.Text}");
-        if (rest.Count > 0) output.WriteLine("Could not be parsed:");
-        foreach (var part in rest) output.WriteLine($"  line {part.Line}: {part.Why}");
-        output.WriteLine($"Wrote {nodeFile} and {pipelineFile}.");
-        output.WriteLine(
-            $"The pipeline has the \"timeZone\" \"{ZoneOf(imported)}\", which is not imported. Set it to the zone of your stations.");
-        if (!hasBrokers)
-            output.WriteLine(
-                $"A node cannot start without Kafka brokers. Set {Brokers}, or add \"bootstrapServers\" under \"kafka\" in {nodeFile}.");
-        output.WriteLine(HelpText.AsTyped(
-            $"Next steps:\n  Run \"analytics config check --pipeline {pipelineFile} --config {nodeFile}\".\n"
-            + "  Configure \"store\", or set DATABASE_URL to use PostgreSQL.\n  Enable the modules that have code."));
+        var prefix = problem.File == report.NodeFile ? "node: " : "pipeline: ";
+        var origin = report.Result.Keys.FirstOrDefault(key => key.Outcome == KeyOutcome.Taken
+            && $"{prefix}{problem.Path}".StartsWith(key.Text.Split(',')[0], StringComparison.Ordinal));
+        return origin is null ? $"{problem with { File = $"the converted {problem.File}" }}" : $"{origin.Key}: value {problem.Value}: {problem.Rule}";
     }
-
-    private static string ZoneOf(ImportResult imported) => (string?)imported.Pipeline[ZoneKey.Name] ?? PipelineReader.DefaultTimeZone.Text;
-
-    private static JsonObject Report(
-        string nodeFile, string pipelineFile, ImportResult imported, IReadOnlyList<UnparsedLine> rest, IReadOnlyList<ImportRemark> remarks,
-        bool hasBrokers) =>
-        new()
-    {
-        ["node"] = nodeFile,
-        ["pipeline"] = pipelineFile,
-        ["time_zone"] = ZoneOf(imported),
-        ["keys"] = new JsonArray([.. imported.Keys.Select(key => (JsonNode)new JsonObject
-        {
-            ["key"] = key.Key,
-            ["fate"] = key.Outcome switch
-            {
-                KeyOutcome.Taken => "taken",
-                KeyOutcome.NotNeeded => "not_needed",
-                KeyOutcome.Refused => "refused",
-                _ => "not_known",
-            },
-            ["text"] = key.Text,
-        })]),
-        ["look_through"] = new JsonArray([.. remarks.Select(remark => (JsonNode)new JsonObject { ["line"] = remark.Line, ["text"] = remark.Text })]),
-        ["missing"] = new JsonArray(hasBrokers ? [] : ["kafka.bootstrapServers"]),
-        ["not_understood"] = new JsonArray([.. rest.Select(part => (JsonNode)new JsonObject { ["line"] = part.Line, ["why"] = part.Why })]),
-    };
 }

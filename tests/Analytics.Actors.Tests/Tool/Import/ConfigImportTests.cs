@@ -197,7 +197,7 @@ public sealed class ConfigImportTests : IDisposable
     [Fact]
     public void The_samples_of_the_librarys_users_are_imported()
     {
-        foreach (var (name, keys) in new[] { ("config_nested.py", 34), ("config_flat.py", 10), ("config.yaml", 35) })
+        foreach (var (name, keys) in new[] { ("config_nested.py", 34), ("config_flat.py", 10), ("config.yaml", 35), ("config_one_service.py", 16) })
         {
             var report = JsonNode.Parse(Import(name, File.ReadAllText(Repository.Input("migration", name)), json: true, force: true))!;
             report["keys"]!.AsArray().Count.ShouldBe(keys, name);
@@ -208,23 +208,77 @@ public sealed class ConfigImportTests : IDisposable
         }
     }
 
+    [Fact]
+    public void A_service_gets_only_its_own_topics_and_modules_and_none_is_enabled()
+    {
+        var report = Import("config.py", OneService, json: false);
+        var pipeline = JsonNode.Parse(File.ReadAllText(PipelineFile))!;
+        pipeline["topics"]!.AsObject().Select(topic => topic.Key).ShouldBe(["SCHEDULE-STATION-PARAM", "SITE-POWER"]);
+        pipeline["topics"]!["SCHEDULE-STATION-PARAM"]!["mode"]!.ToString().ShouldBe("merge");
+        pipeline["modules"]!.ToJsonString().ShouldBe(
+            """{"load_prediction":{"enabled":false,"code":"python:load_prediction_service:callback","topics":["SCHEDULE-STATION-PARAM","SITE-POWER"],"""
+            + """ "output":"OUT-LOAD","uploadFormat":"legacy"},"operation_optimization":{"enabled":false,""".TrimStart()
+            + """ "code":"python:operation_optimization_service:callback","topics":["SCHEDULE-STATION-PARAM"],"dependsOn":["load_prediction"],""".TrimStart()
+            + """ "output":"OUT-PLAN","uploadFormat":"legacy"}}""".TrimStart());
+        Node().Pools["default"].ShouldBe(8);
+        report.ShouldContain(Path.Combine(folder.FullName, "modules", "load_prediction_service.py"));
+        report.ShouldNotContain("Cannot be imported");
+    }
+
     [Theory]
-    [InlineData(false, "The pipeline has the \"timeZone\" \"+08:00\", which is not imported.")]
+    [InlineData("'group_id': 'old', 'auto_offset_reset': 'earliest'", "Group", "Earliest")]
+    [InlineData("'group_id': 'old', 'auto_offset_reset': 'latest'", "Group", "Latest")]
+    [InlineData("'auto_offset_reset': 'smallest', 'group_id': 'old'", "Group", "Earliest")]
+    [InlineData("'group_id': 'old'", "Group", "Latest")]
+    [InlineData("'auto_offset_reset': 'earliest'", "Earliest", "Earliest")]
+    public void Every_topic_starts_where_the_old_consumer_would_resume(string options, string kind, string fallback)
+    {
+        Import("config.py", $$$"""
+            KAFKA_CONFIG = { {{{options}}} }
+            TOPIC_DETAIL = {'T': {'modules': ['mine']}}
+            MODULE_DEPENDENCIES = {'mine': ['theirs']}
+            """, json: false);
+        var topics = ConfigurationFile.ReadPipeline(PipelineFile).Configuration!.Topics;
+        foreach (var start in new[] { topics["T"].Start, topics["MODULE-OUTPUT-THEIRS"].Start }) ($"{start.Kind}", $"{start.Fallback}").ShouldBe((kind, fallback));
+    }
+
+    [Fact]
+    public void A_requested_shipped_module_is_enabled_with_its_topics_and_the_users_output_topics()
+    {
+        Import("config.py", OneService, json: false, models: ["operation_optimization"]);
+        var modules = ConfigurationFile.ReadPipeline(PipelineFile).Configuration!.Modules;
+        var model = modules.Values.Where(module => module.Enabled).ShouldHaveSingleItem();
+        (model.Name, model.OutputTopic, $"{model.Code}").ShouldBe(("operation_optimization", "OUT-PLAN", "python:operation_optimization:plan"));
+        model.RequiredTopics.ShouldContain("OUT-LOAD");
+        Should.Throw<BadArgumentsException>(() => Import("config.py", OneService, json: false, force: true, models: ["mine"])).Message.ShouldContain("mine");
+    }
+
+    [Theory]
+    [InlineData("TOPIC_DETAIL = {'T': {'window_size': 0, 'modules': ['mine']}}", "TOPIC_DETAIL.T.window_size: value 0: ")]
+    [InlineData("TOPIC_DETAIL = {'T': {'modules': ['a', 'b']}}\nMODULE_DEPENDENCIES = {'a': ['b'], 'b': ['a']}", "MODULE_DEPENDENCIES.b: value ")]
+    [InlineData("max_workers = 0", "max_workers: value 0: ")]
+    public void A_problem_names_the_key_of_the_imported_file(string source, string expected) =>
+        Should.Throw<BadArgumentsException>(() => Import("config.py", source, json: false)).Message.ShouldContain(expected);
+
+    [Theory]
+    [InlineData(false, "timeZone: +08:00, which is not imported.")]
     [InlineData(true, "\"time_zone\": \"+08:00\"")]
     public void The_report_names_the_time_zone_of_the_written_pipeline(bool json, string expected) =>
         Import("config.yaml", "kafka: {bootstrap_servers: 'a:1'}", json).ShouldContain(expected);
+
+    private static string OneService => File.ReadAllText(Repository.Input("migration", "config_one_service.py"));
 
     private string NodeFile => Path.Combine(folder.FullName, "node.json");
     private string PipelineFile => Path.Combine(folder.FullName, "pipeline.json");
 
     private NodeOptions Node() => NodeConfiguration.Read(NodeFile, new Dictionary<string, string>(), []).Options.ShouldNotBeNull();
 
-    private string Import(string name, string source, bool json, bool force = false)
+    private string Import(string name, string source, bool json, bool force = false, string[]? models = null)
     {
         var file = Path.Combine(folder.FullName, name);
         File.WriteAllText(file, source);
         var output = new StringWriter();
-        ConfigImport.Run(file, NodeFile, PipelineFile, force, json, output).ShouldBe(0);
+        ConfigImport.Run(file, NodeFile, PipelineFile, force, json, output, models: models).ShouldBe(0);
         return output.ToString();
     }
 }
