@@ -60,11 +60,10 @@ public class DemoTests
         var (file, kept) = (folder.File("report.json"), folder.File("kept"));
         using var demo = AnalyticsProcess.Start(folder.Path, "demo", "--duration", "10min", "--stations", "50", "--rate", "200", "--nodes", "3",
             "--keep", kept, "--report", file, "--pipeline", Pipeline(folder));
-        await demo.LineAsync(line => line.Contains(" running: ", StringComparison.Ordinal) && !line.Contains(" 0 uploads", StringComparison.Ordinal),
-            StartLimit);
+        var before = await demo.LineAsync(line => Progress(line, "uploads") > 0, StartLimit);
         Signals.Send(NodesOf(kept, "demo-2.json").Single(), Signal.Kill, demo.State);
-        var exitLine = await demo.LineAsync(line => line.EndsWith("; demo-2 exited unexpectedly with code 137", StringComparison.Ordinal), StartLimit);
-        await demo.LineAsync(line => Progress(line, "records") >= Progress(exitLine, "records") + 500, StartLimit);
+        await demo.LineAsync(line => line == "demo-2 exited unexpectedly with code 137", StartLimit);
+        await demo.LineAsync(line => Progress(line, "records") >= Progress(before, "records") + 2_000, StartLimit);
         demo.Send(Signal.Terminate);
         (await demo.ExitAsync(EndLimit)).ShouldBe(0, demo.State());
         DemoReports.CheckPassed(DemoReports.Read(file));
@@ -109,12 +108,15 @@ public class DemoTests
         using var folder = new TestFolder();
         using var port = new ReservedPort();
         string? dashboard = null;
+        var isExplained = false;
         await RunUntilAsync(Signal.Interrupt, HasOutputs, "--stations", "50", "--port", $"{port.Number}", "--pipeline", Pipeline(folder));
         dashboard.ShouldNotBeNull().ShouldContain($"127.0.0.1:{port.Number}/");
 
         bool HasOutputs(string line)
         {
             if (line.Contains("dashboard http", StringComparison.Ordinal)) dashboard = line;
+            isExplained |= line.Contains("dead letters are expected", StringComparison.Ordinal);
+            if (Progress(line, "dead letters") > 0) isExplained.ShouldBeTrue("the demo explains its dead letters before it counts them");
             // The first upload can precede the records that make a station ready. The first bad record follows them.
             return Progress(line, "uploads") > 0 && Progress(line, "dead letters") > 0;
         }

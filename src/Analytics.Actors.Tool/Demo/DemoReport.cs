@@ -14,10 +14,10 @@ internal sealed record LatencyReport(long P50, long P99, long Max)
     /// <summary>Returns null if the histogram is empty.</summary>
     public static LatencyReport? IfAny(LatencyHistogram latency) => latency.Count > 0 ? Of(latency) : null;
 
-    /// <summary>Formats the latency of steady traffic and of bursts as one line.</summary>
-    public static string Compare(LatencyReport? steady, LatencyReport? bursts) => $"steady {Quantiles(steady)}; bursts {Quantiles(bursts)}";
+    /// <summary>Formats the latency of steady traffic and of bursts as one line. Both include the warm-up.</summary>
+    public static string Compare(LatencyReport? steady, LatencyReport? bursts) => $"whole run: steady {Quantiles(steady)}; bursts {Quantiles(bursts)}";
 
-    private static string Quantiles(LatencyReport? latency) =>
+    public static string Quantiles(LatencyReport? latency) =>
         latency is null ? "p50 -, p99 -" : string.Create(CultureInfo.InvariantCulture, $"p50 {latency.P50} ms, p99 {latency.P99} ms");
 }
 
@@ -85,6 +85,9 @@ internal sealed record DemoReport
     /// </summary>
     public required LatencyReport LatencySteadyMs { get; init; }
 
+    /// <summary>The latencies that start during the warm-up.</summary>
+    public LatencyReport LatencyWarmUpMs => LatencyReport.Of(LatencyDetailsMs.WarmUp);
+
     /// <summary>
     /// The latency of steady traffic: the part of <see cref="LatencyMs"/> that starts outside all bursts. See <see cref="BurstLatency"/>.
     /// </summary>
@@ -134,7 +137,7 @@ internal sealed record DemoReport
         void Line(FormattableString line) => text.AppendLine(line.ToString(CultureInfo.InvariantCulture));
         var lost = RecordsLost;
         var doubled = RecordsDuplicated;
-        var steady = LatencySteadyMs;
+        var (steady, warmUp) = (LatencySteadyMs, LatencyWarmUpMs);
         Line($"records       {RecordsIn:N0} in, {RecordsApplied:N0} applied, {RecordsRejected:N0} rejected, {lost:N0} lost, {doubled:N0} duplicated");
         Line($"              {RecordsPerSecond:N0} records/s for {Seconds:N1} s from {Stations:N0} stations");
         Line($"modules       {Calls:N0} calls, {Results:N0} results");
@@ -147,17 +150,18 @@ internal sealed record DemoReport
 
         Line($"batches       {BatchesCompleted:N0} completed, {BatchesTimedOut:N0} timed out, {Uploads:N0} uploads consumed");
         Line($"dead letters  {DeadLetters:N0} consumed, {DeadLetterDifferences.Expected:N0} expected");
-        Line($"latency       p50 {LatencyMs.P50} ms, p99 {LatencyMs.P99} ms, max {LatencyMs.Max} ms");
+        Line($"warm-up       p50 {warmUp.P50} ms, p99 {warmUp.P99} ms, max {warmUp.Max} ms in the first {SteadyFromSecond} s");
+        if (LatencyDetailsMs.Steady.Count == 0) Line($"latency       no uploads after the warm-up");
+        else Line($"latency       p50 {steady.P50} ms, p99 {steady.P99} ms, max {steady.Max} ms after the warm-up");
         if (isBrief)
         {
             Line($"              {LatencyReport.Compare(LatencyReport.IfAny(LatencyBetweenBurstsMs), LatencyReport.IfAny(LatencyDuringBurstsMs))}");
             return text.Append(Checked()).ToString();
         }
 
+        Line($"whole run     p50 {LatencyMs.P50} ms, p99 {LatencyMs.P99} ms, max {LatencyMs.Max} ms");
         Kind("steady traffic", LatencyBetweenBurstsMs, isAlwaysShown: true);
         Kind(FormattableString.Invariant($"during bursts ({BurstSeconds:N1} s)"), LatencyDuringBurstsMs, isAlwaysShown: true);
-        if (Seconds > SteadyFromSecond)
-            Line($"              after the first {SteadyFromSecond} s: p50 {steady.P50} ms, p99 {steady.P99} ms, max {steady.Max} ms");
         Kind("events", LatencyDetailsMs.Events);
         Kind("charging orders, from window close", LatencyDetailsMs.Orders);
         Kind("dependent modules", LatencyDetailsMs.Chained);

@@ -80,6 +80,8 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
         var sources = broker.SourcePartitions.Keys.ToHashSet(StringComparer.Ordinal);
         var ledger = new DemoLedger(broker.Pipeline, broker.Shards) { IsExactlyOnce = options.IsExactlyOnce };
         await using var view = new DemoView(cluster, ledger.Progress, broker.Pipeline, options.Duration);
+        if (options.Records is null) await output.WriteLineAsync("Some records are invalid on purpose, so dead letters are expected.").ConfigureAwait(false);
+        await output.WriteLineAsync($"The first {DemoReport.SteadyFromSecond} s are warm-up. Their latency is reported separately.").ConfigureAwait(false);
         view.Show();
         await cluster.StartAsync(cancellation).ConfigureAwait(false);
         if (options.Nodes > 1) await output.WriteLineAsync(cluster.Addresses).ConfigureAwait(false);

@@ -22,8 +22,9 @@ internal sealed record DemoSnapshot
     public long Uploads { get; init; }
     public long DeadLetters { get; init; }
     public long Faults { get; init; }
-    public long LatencyP50Ms { get; init; }
-    public long LatencyP99Ms { get; init; }
+
+    /// <summary>The latency after the warm-up, or null if none has been measured.</summary>
+    public LatencyReport? Latency { get; init; }
 
     /// <summary>The latency of steady traffic, or null if none has been measured.</summary>
     public LatencyReport? BetweenBursts { get; init; }
@@ -37,7 +38,5 @@ internal sealed record DemoSnapshot
     public long Records => Topics.Sum(topic => topic.Records);
     public double RecordsPerSecond => Topics.Sum(topic => topic.RecordsPerSecond);
     public long Lag => Topics.Sum(topic => topic.Lag);
-    public long Calls => Modules.Sum(module => module.Calls);
     public long Errors => Modules.Sum(module => module.Errors);
-    public long BatchesOpen => Modules.Sum(module => module.BatchesOpen);
 }

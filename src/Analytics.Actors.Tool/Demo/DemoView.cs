@@ -67,8 +67,7 @@ internal sealed class DemoView(IDemoCluster cluster, Func<LedgerProgress> readPr
             Uploads = progress.UploadsRead,
             DeadLetters = progress.DeadLettersRead,
             Faults = progress.UploadFaults,
-            LatencyP50Ms = progress.LatencyP50Ms,
-            LatencyP99Ms = progress.LatencyP99Ms,
+            Latency = progress.Latency,
             BetweenBursts = progress.BetweenBursts,
             DuringBursts = progress.DuringBursts,
             Topics = pipeline.KafkaTopics.Where(topic => counters.FetchedByTopic.ContainsKey(topic.Name) || topic.OutputOf is null)

@@ -7,12 +7,12 @@ using Spectre.Console.Rendering;
 namespace Analytics.Actors.Tool.Demo;
 
 /// <summary>
-/// Displays a running demo as a self-refreshing table in a terminal, or otherwise as one line per second. <see cref="Show"/> never blocks: a slow or
-/// suspended terminal misses snapshots, but does not delay the demo.
+/// Displays a running demo as a self-refreshing table in a terminal, or otherwise as a line every five seconds. <see cref="Show"/> never blocks: a slow
+/// or suspended terminal misses snapshots, but does not delay the demo.
 /// </summary>
 internal sealed class LiveTable
 {
-    private static readonly TimeSpan BetweenLines = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan BetweenLines = TimeSpan.FromSeconds(5);
 
     private readonly IAnsiConsole console;
 
@@ -90,13 +90,17 @@ internal sealed class LiveTable
         return table;
     }
 
-    /// <summary>Renders a snapshot as one line.</summary>
-    public static string Line(DemoSnapshot snapshot) => string.Create(
-        CultureInfo.InvariantCulture,
-        $"{snapshot.Elapsed.TotalSeconds:0} s {snapshot.Phase}: {snapshot.Records} records, {snapshot.RecordsPerSecond:0}/s, "
-            + $"lag {snapshot.Lag}, {snapshot.Calls} calls, {snapshot.Errors} errors, {snapshot.BatchesOpen} open batches, {snapshot.Uploads} "
-            + $"uploads, {snapshot.DeadLetters} dead letters, p50 {Latency(snapshot.LatencyP50Ms)}, p99 {Latency(snapshot.LatencyP99Ms)}, {snapshot.Faults} "
-            + $"faults{string.Concat(LatencyByTraffic(snapshot).Concat(snapshot.Ended).Select(part => $"; {part}"))}");
+    /// <summary>Renders a snapshot as one line. Problems appear only if there are any.</summary>
+    public static string Line(DemoSnapshot snapshot)
+    {
+        string?[] parts =
+        [
+            $"{snapshot.Records} records", $"{snapshot.Uploads} uploads", $"{snapshot.DeadLetters} dead letters", $"lag {snapshot.Lag}",
+            snapshot.Latency is { } latency ? $"p99 {latency.P99} ms" : null, snapshot.Errors > 0 ? $"{snapshot.Errors} errors" : null,
+            snapshot.Faults > 0 ? $"{snapshot.Faults} faults" : null,
+        ];
+        return $"{(long)snapshot.Elapsed.TotalSeconds} s {snapshot.Phase}: {string.Join(", ", parts.OfType<string>())}";
+    }
 
     private async Task DrawAsync(CancellationToken cancellation)
     {
@@ -113,16 +117,18 @@ internal sealed class LiveTable
     private async Task WriteLinesAsync(CancellationToken cancellation)
     {
         DemoSnapshot? shown = null, last = null;
+        var writer = console.Profile.Out.Writer;
         await foreach (var snapshot in snapshots.Reader.ReadAllAsync(cancellation).ConfigureAwait(false))
         {
+            foreach (var ended in snapshot.Ended.Except(last?.Ended ?? [])) writer.WriteLine(ended);
             last = snapshot;
             // Use the demo's elapsed time, so that a slow reader does not get a burst of lines.
             if (shown is not null && snapshot.Elapsed - shown.Elapsed < BetweenLines && snapshot.Phase == shown.Phase) continue;
-            console.Profile.Out.Writer.WriteLine(Line(snapshot));
+            writer.WriteLine(Line(snapshot));
             shown = snapshot;
         }
 
-        if (last is not null && last != shown) console.Profile.Out.Writer.WriteLine(Line(last));
+        if (last is not null && last != shown) writer.WriteLine(Line(last));
     }
 
     private static string Heading(DemoSnapshot snapshot) => string.Create(
@@ -132,16 +138,13 @@ internal sealed class LiveTable
 
     private static string Totals(DemoSnapshot snapshot) => string.Create(
         CultureInfo.InvariantCulture,
-        $"{snapshot.RecordsPerSecond:0} records/s   p50 {Latency(snapshot.LatencyP50Ms)}, p99 {Latency(snapshot.LatencyP99Ms)}   {snapshot.Uploads} "
+        $"{snapshot.RecordsPerSecond:0} records/s   {LatencyReport.Quantiles(snapshot.Latency)}   {snapshot.Uploads} "
             + $"uploads, {snapshot.DeadLetters} dead letters, {snapshot.Faults} faults");
 
     // Empty until the first latency has been measured. The OCPP demo measures none.
     private static string[] LatencyByTraffic(DemoSnapshot snapshot) => snapshot is { BetweenBursts: null, DuringBursts: null }
         ? []
         : [LatencyReport.Compare(snapshot.BetweenBursts, snapshot.DuringBursts)];
-
-    // The latency is zero until the first upload has been measured.
-    private static string Latency(long ms) => ms == 0 ? "-" : ms.ToString("0 ms", CultureInfo.InvariantCulture);
 
     private static string Count(long value) => value.ToString("N0", CultureInfo.InvariantCulture);
 

@@ -31,7 +31,7 @@ internal sealed class UploadCollector(string deadLetterTopic, IReadOnlyCollectio
 
     public LedgerProgress Progress()
     {
-        lock (gate) return new LedgerProgress(deadLetters.Count, uploads, failures.Count, 0, 0);
+        lock (gate) return new LedgerProgress(deadLetters.Count, uploads, failures.Count);
     }
 
     /// <summary>True if the topic has a result for the station. A result with the field <c>error</c> does not count.</summary>

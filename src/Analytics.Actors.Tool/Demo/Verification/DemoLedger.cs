@@ -273,9 +273,9 @@ internal sealed class DemoLedger
     {
         lock (gate)
         {
-            var all = latency.All();
-            return new LedgerProgress(deadLetterReads, uploadsRead, faultCount, all.P50, all.P99)
+            return new LedgerProgress(deadLetterReads, uploadsRead, faultCount)
             {
+                Latency = LatencyReport.IfAny(latency.Steady),
                 BetweenBursts = LatencyReport.IfAny(bursts.Steady),
                 DuringBursts = LatencyReport.IfAny(bursts.Burst),
             };
@@ -642,7 +642,7 @@ internal sealed class DemoLedger
         if (isBurst) bursts.AddPeriod(fromMs, readMs);
         if (isChained) return;
         bursts.Add(fromMs, readMs);
-        if (fromMs >= SteadyFromMs) latency.Steady.Add(readMs - fromMs);
+        (fromMs >= SteadyFromMs ? latency.Steady : latency.WarmUp).Add(readMs - fromMs);
     }
 
     // Without this, batches that never complete and the start times of latencies would stay forever.

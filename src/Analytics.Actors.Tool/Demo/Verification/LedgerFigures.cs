@@ -49,6 +49,10 @@ internal sealed class LatencyDetails
     [JsonIgnore]
     public LatencyHistogram Steady { get; } = new();
 
+    /// <summary>The latencies of events and orders that start during the warm-up.</summary>
+    [JsonIgnore]
+    public LatencyHistogram WarmUp { get; } = new();
+
     /// <summary>Returns events and orders combined, which is the demo's overall latency.</summary>
     public LatencyHistogram All()
     {
@@ -60,8 +64,11 @@ internal sealed class LatencyDetails
 }
 
 /// <summary>The current counters of the ledger, for the live view and for drain detection.</summary>
-internal sealed record LedgerProgress(long DeadLettersRead, long UploadsRead, long UploadFaults, long LatencyP50Ms, long LatencyP99Ms)
+internal sealed record LedgerProgress(long DeadLettersRead, long UploadsRead, long UploadFaults)
 {
+    /// <summary>The latency after the warm-up, or null if none has been measured.</summary>
+    public LatencyReport? Latency { get; init; }
+
     /// <summary>The latency of steady traffic, or null if none has been measured.</summary>
     public LatencyReport? BetweenBursts { get; init; }
 

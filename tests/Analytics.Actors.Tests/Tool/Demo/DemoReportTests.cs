@@ -34,10 +34,16 @@ public class DemoReportTests
         var latency = report.LatencyDetailsMs;
         latency.Steady.Count.ShouldBeInRange(1, latency.All().Count - 1);
         report.LatencySteadyMs.ShouldBe(LatencyReport.Of(latency.Steady));
+        (latency.Steady.Count + latency.WarmUp.Count).ShouldBe(latency.All().Count);
+        foreach (var text in (string[])[report.ToText(), report.ToText(isBrief: true)])
+        {
+            text.ShouldContain($"latency       p50 {latency.Steady.P50} ms, p99 {latency.Steady.P99} ms, max {latency.Steady.Max} ms");
+            text.ShouldContain($"warm-up       p50 {latency.WarmUp.P50} ms, p99 {latency.WarmUp.P99} ms, max {latency.WarmUp.Max} ms");
+        }
+
         JsonDocument.Parse(report.ToJson()).RootElement.GetProperty("latency_steady_ms").EnumerateObject().Select(field => field.Name)
             .ShouldBe(["p50", "p99", "max"]);
-        report.ToText().ShouldContain("after the first 10 s: p50");
-        (report with { Seconds = 9.9 }).ToText().ShouldNotContain("after the first 10 s");
+        (report with { LatencyDetailsMs = new() }).ToText().ShouldContain("no uploads after the warm-up");
     }
 
     [Fact]

@@ -36,43 +36,47 @@ public class LiveTableTests
     }
 
     [Fact]
-    public async Task Without_a_terminal_one_line_is_printed_per_second()
+    public async Task Without_a_terminal_a_short_line_and_each_exit_of_a_node_are_printed()
     {
         var writer = new StringWriter();
         var live = new LiveTable(Console(writer));
-        live.Show(Snapshot(3));
+        live.Show(Snapshot(3) with { Ended = ["demo-2 has exited"] });
         live.Complete();
         await live.RunAsync(CancellationToken.None);
-        writer.ToString()
-            .ShouldBe("3 s running: 1334 records, 320/s, lag 20, 77 calls, 2 errors, 4 open batches, 66 uploads, 5 dead letters, p50 -, p99 -, 0 faults"
-                + Environment.NewLine);
+        writer.ToString().ShouldBe("demo-2 has exited\n3 s running: 1334 records, 66 uploads, 5 dead letters, lag 20, 2 errors\n");
     }
 
     [Fact]
-    public void The_table_and_the_line_show_steady_traffic_apart_from_bursts()
+    public void The_line_shows_only_the_latency_after_the_warm_up()
+    {
+        var warming = Snapshot(3) with { Modules = [], DuringBursts = new LatencyReport(300, 900, 950) };
+        LiveTable.Line(warming).ShouldEndWith("lag 20");
+        LiveTable.Line(warming with { Latency = new LatencyReport(10, 40, 70) }).ShouldEndWith("lag 20, p99 40 ms");
+    }
+
+    [Fact]
+    public void The_table_shows_steady_traffic_apart_from_bursts()
     {
         var starting = Snapshot(3) with { DuringBursts = new LatencyReport(300, 900, 950) };
-        LiveTable.Line(starting).ShouldEndWith("0 faults; steady p50 -, p99 -; bursts p50 300 ms, p99 900 ms");
-
         var writer = new StringWriter();
         Console(writer).Write(LiveTable.Table(starting with { BetweenBursts = new LatencyReport(0, 40, 70) }, 24));
         writer.ToString().ShouldContain("steady p50 0 ms, p99 40 ms; bursts p50 300 ms, p99 900 ms");
     }
 
     [Fact]
-    public async Task Snapshots_within_a_second_are_one_line()
+    public async Task Snapshots_within_five_seconds_are_one_line()
     {
         var writer = new GatedWriter();
         var live = new LiveTable(Console(writer));
         var running = live.RunAsync(CancellationToken.None);
         live.Show(Snapshot(1));
         await writer.Written.WaitAsync();
-        live.Show(Snapshot(1.4));
-        live.Show(Snapshot(2.1));
+        live.Show(Snapshot(5.4));
+        live.Show(Snapshot(6.1));
         await writer.Written.WaitAsync();
         live.Complete();
         await running;
-        writer.Lines.Select(line => line[..3]).ShouldBe(["1 s", "2 s"]);
+        writer.Lines.Select(line => line[..3]).ShouldBe(["1 s", "6 s"]);
     }
 
     [Fact]
