@@ -59,11 +59,7 @@ missing = [file for file in files if not os.path.exists(file)]
 sys.exit(f"Missing: {missing}" if missing or not files else 0)')
 }
 
-run_first_command() {
-  local words
-  read -ra words < <(grep -m 1 '^analytics ' "$root/README.md")
-  has uptime alone "${words[@]}" && [ -s report.html ]
-}
+writes_a_report() { has uptime alone analytics report --sample --out report.html && [ -s report.html ]; }
 
 mkdir "$work/empty" && cd "$work/empty" || exit 2
 check "the wheel is at least 2 MB below PyPI's limit of 100 MB" test "$(wc -c <"$wheel")" -lt 98000000
@@ -73,7 +69,7 @@ check "the wheel has the version of the NuGet packages" has_version
 check "the wheel has a notice for each library" wheel_has_notices
 check "the wheel has every assembly of .NET and ASP.NET Core" has_frameworks
 check "send an e-mail" has "To: ops@example.com" alone python -B "$root/tests/packaging/check_mail.py" "$venv/bin/analytics"
-check "run the first command of the README" run_first_command
+check "write the sample report" writes_a_report
 check "copy the samples" has sessions.csv alone analytics samples
 check "write a report for a sample" has "106 sessions" alone analytics report --records sessions.csv
 cat >records.jsonl <<'END'

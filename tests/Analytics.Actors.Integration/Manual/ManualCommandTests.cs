@@ -13,11 +13,20 @@ public class ManualCommandTests
     [Fact]
     public Task The_commands_of_the_README_run_as_printed() => FollowAsync("README.md");
 
+    [Fact]
+    public void The_README_shows_the_files_of_its_example_as_they_are()
+    {
+        var files = ManualPage.Parse(ManualPage.Read("README.md")).OfType<FileStep>().ToList();
+        files.ShouldNotBeEmpty();
+        foreach (var file in files) file.Content.ShouldBe(ManualPage.Read(file.Path));
+    }
+
     /// <summary>The model tutorial needs the Debian package python3-sklearn, which <c>test.sh --suite manual</c> installs.</summary>
     [Theory, Trait(Suite.Trait, Suite.Manual)]
     [InlineData("README.md")]
     [InlineData("docs/quickstart.md")]
     [InlineData("docs/tutorial.md")]
+    [InlineData("docs/migration.md")]
     [InlineData("docs/raw-telemetry.md")]
     [InlineData("docs/recipes.md")]
     [InlineData("docs/log-tutorial.md")]
@@ -61,6 +70,7 @@ public class ManualCommandTests
         var steps = ManualPage.Parse(ManualPage.Read(page));
         steps.OfType<CommandStep>().ShouldContain(command => command.Output != null);
         using var machine = new ReaderMachine(page);
+        if (page == "README.md") machine.UseClone("docs/example");
         await machine.FollowAsync(steps);
     }
 }

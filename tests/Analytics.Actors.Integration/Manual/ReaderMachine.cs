@@ -37,6 +37,14 @@ internal sealed class ReaderMachine : IDisposable
         ];
     }
 
+    /// <summary>Makes the home folder look like a clone that has <c>./analytics</c> and one folder of the checkout.</summary>
+    public void UseClone(string folder)
+    {
+        WriteLauncher(home.File("analytics"));
+        foreach (var file in Directory.EnumerateFiles(ManualPage.InCheckout(folder), "*", SearchOption.AllDirectories))
+            Save(new FileStep(0, Path.GetRelativePath(ManualPage.InCheckout(""), file), File.ReadAllText(file)));
+    }
+
     public async Task FollowAsync(IEnumerable<PageStep> steps)
     {
         foreach (var step in steps)
