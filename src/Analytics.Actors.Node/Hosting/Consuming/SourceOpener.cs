@@ -288,8 +288,8 @@ internal sealed class SourceOpener : IAsyncDisposable
             foreach (var partition in wanted.Where(partition => !openings.TryGetValue(partition, out var opened)
                 || (rows.TryGetValue(partition, out var row) && (opened.Incarnation < row.Incarnation || row.TopicId != (embeddedId ?? row.TopicId)))))
                 unopened.TryAdd(partition, new object());
+            await PinStartsAsync(rows.Values, partitions).ConfigureAwait(false);
             var groups = await FetchGroupOffsetsAsync(rows).ConfigureAwait(false);
-            await PinStartsAsync(rows.Values, partitions, groups).ConfigureAwait(false);
             if (!unopened.IsEmpty) await OpenAsync(unopened.ToDictionary(), rows, partitions, groups).ConfigureAwait(false);
         }
         finally
@@ -324,13 +324,11 @@ internal sealed class SourceOpener : IAsyncDisposable
         && (awaited.ContainsKey(partition.Topic) || starts.GetValueOrDefault(partition.Topic)?.Precedes(partition.Partition, topicId) == true
             || rows.Values.Any(row => row.Partition.Topic == partition.Topic && partition.Partition >= row.PartitionCount));
 
-    private async Task PinStartsAsync(IEnumerable<PartitionRow> rows, IReadOnlyDictionary<string, int> partitions, GroupOffsets groups)
+    private async Task PinStartsAsync(IEnumerable<PartitionRow> rows, IReadOnlyDictionary<string, int> partitions)
     {
-        // After a refusal, the old consumers may run again. A pinned start would repeat what they process.
-        var refused = groups.Offsets.Keys.Where(partition => groups.RefusalOf(partition) is not null).Select(partition => partition.Topic);
         var positioned = rows.Where(row => row.Next >= 0).CountBy(row => row.Partition.Topic).ToDictionary();
         var waiting = topics.Values.Where(topic => topic.Start.Kind != StartKind.Earliest).Select(topic => topic.Name)
-            .Where(topic => positioned.GetValueOrDefault(topic) < partitions.GetValueOrDefault(topic, 1)).Except(refused).ToList();
+            .Where(topic => positioned.GetValueOrDefault(topic) < partitions.GetValueOrDefault(topic, 1)).ToList();
         var pinned = await topicStarts.PinAsync([.. waiting.Except(starts.Keys)], stopping.Token).ConfigureAwait(false);
         starts = waiting.ToDictionary(topic => topic, topic => pinned.GetValueOrDefault(topic) ?? starts[topic]);
     }

@@ -71,14 +71,8 @@ internal sealed class TopicStarts(ICheckpointStore store, PositionLookup lookup,
         if (position.Kind != StartKind.Group) return await lookup.FindAsync(partition, position, log).ConfigureAwait(false);
         if (!groups.Offsets.TryGetValue(partition, out var found))
             throw new BrokerUnavailableException($"Cannot fetch the offset of consumer group {position.Group} for {partition}.");
-        if (found is not { } committed) return await FallbackAsync(partition, position, start, log).ConfigureAwait(false);
-        // An offset beyond the log is left to the out-of-range policy.
-        if (committed <= log.Low || committed > log.High) return committed;
-        var latest = await LatestAsync(partition, start, log).ConfigureAwait(false);
-        if (committed <= latest) return committed;
-        warn($"Consumer group {position.Group} has continued to offset {committed} of {partition} since consumption of this topic began. "
-            + $"The cluster starts at offset {latest}, so both process the records in between.");
-        return latest;
+        // The group has processed everything before its offset, even if it has continued since the start.
+        return found ?? await FallbackAsync(partition, position, start, log).ConfigureAwait(false);
     }
 
     private async Task<long> FallbackAsync(TopicPartition partition, StartPosition position, TopicStart? start, LogRange log)
