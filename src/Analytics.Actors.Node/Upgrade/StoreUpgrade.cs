@@ -102,6 +102,11 @@ internal sealed class StoreUpgrade(
         return true;
     }
 
+    // The earlier release knew only the group with exactly this name.
+    private async Task<long> StartOfAsync(TopicPartition partition, StartPosition start, LogRange range) => start.Group is { } group
+        ? (await lookup.CommittedAsync(group, [partition]).ConfigureAwait(false))?.GetValueOrDefault(partition, range.Low) ?? range.Low
+        : await lookup.FindAsync(partition, start, range).ConfigureAwait(false);
+
     // Reads each partition once, starting at the position of the shard that is furthest behind.
     private async Task<bool> MigrateResultsAsync(
         List<LegacyShard> shards, TopicConfiguration topic, int partitions, CancellationToken cancellation)
@@ -114,7 +119,7 @@ internal sealed class StoreUpgrade(
             var partition = new TopicPartition(topic.Name, number);
             var range = await RangeOfAsync(partition).ConfigureAwait(false);
             var (begin, incarnation) = rows.TryGetValue(partition, out var row) ? (row.Next, row.Incarnation)
-                : (await lookup.FindAsync(partition, topic.Start, range).ConfigureAwait(false), 0);
+                : (await StartOfAsync(partition, topic.Start, range).ConfigureAwait(false), 0);
             var offsets = shards.ConvertAll(
                 shard => ClampOffset(range, partition, shard, shard.PositionIn(partition, incarnation) ?? begin));
             void AdvanceAll(long next)
