@@ -48,7 +48,7 @@ internal static class ModuleReader
         return modules;
     }
 
-    private static bool IsModuleName(string name) =>
+    public static bool IsModuleName(string name) =>
         name.Length is > 0 and <= 200 && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_');
 
     private static ModuleDraft Read(string name, ConfigurationObject section)

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
@@ -17,11 +18,23 @@ internal sealed class ImportLog(ImportSource source)
     public static string Text(JsonNode? value) => value is null ? ""
         : value.GetValueKind() == JsonValueKind.String ? value.GetValue<string>() : value.ToJsonString();
 
+    /// <summary>Converts a number that the file holds as text, as the default of an environment variable is.</summary>
+    public static JsonNode? AsNumber(JsonNode? value) => long.TryParse(Text(value), CultureInfo.InvariantCulture, out var number) ? number : value?.DeepClone();
+
+    /// <summary>Returns true and records the outcome if a key is set to None.</summary>
+    public bool SkipsNone(string key, JsonNode? value)
+    {
+        if (value is not null || IsUnknown(key)) return false;
+        NotNeeded(key, "the value is None, so the default applies");
+        return true;
+    }
+
     public bool IsUnknown(string key) => source.IsUnknown(key);
 
     /// <summary>Passes the name, the path and the value of each field of a section to an action.</summary>
     public void Each(string section, JsonNode? value, Action<string, string, JsonNode?> take)
     {
+        if (SkipsNone(section, value)) return;
         if (IsUnknown(section)) NotKnown(section, PythonImport.IsOfPipeline(section) ? "pipeline" : "node");
         else if (value is not JsonObject fields) Refuse(section, "must be a mapping");
         else foreach (var (key, inner) in fields) take(key, $"{section}.{key}", inner);

@@ -1,11 +1,14 @@
 using System.Text.Json.Nodes;
+using Analytics.Actors.Core.Pipeline;
 using static Analytics.Actors.Tool.Import.ImportLog;
 
 namespace Analytics.Actors.Tool.Import;
 
 /// <summary>The place where an imported module expects its callback.</summary>
 /// <param name="File">The name of the Python file, without its extension.</param>
-internal sealed record CallbackPlace(string Module, string File)
+/// <param name="HasInput">False if the imported file names no topic and no dependency of the module.</param>
+/// <param name="UndeclaredInputs">The output topics of dependencies that have no declaration, and thus no <c>start</c>.</param>
+internal sealed record CallbackPlace(string Module, string File, bool HasInput, IReadOnlyList<string> UndeclaredInputs)
 {
     public const string Function = "callback";
 
@@ -21,15 +24,19 @@ internal sealed class ModuleImport(ImportLog log, JsonObject shipped, IReadOnlyL
 
     private readonly OrderedDictionary<string, Draft> modules = new(StringComparer.Ordinal);
     private string prefix = DefaultPrefix;
+    private string? ownName;
+    private bool hasDependencies;
 
     public List<CallbackPlace> Callbacks { get; } = [];
 
     /// <summary>The topics that the requested shipped modules read.</summary>
     public IEnumerable<string> TopicsOfModels => models.SelectMany(model => ShippedList(model, "topics"));
 
-    /// <summary>The output topics of the dependencies that have no input here, so that another service must run them.</summary>
-    public IEnumerable<string> ExternalOutputs =>
-        modules.Values.SelectMany(module => module.DependsOn).Distinct().Where(name => !modules[name].HasInput).Select(OutputOf);
+    /// <summary>The output topics of the dependencies that another service is likely to run.</summary>
+    public IEnumerable<string> ExternalOutputs => modules.SelectMany(module => module.Value.DependsOn
+        .Where(dependency => !modules[dependency].HasInput || module.Key == ownName || models.Contains(module.Key))).Select(OutputOf);
+
+    public bool IsModel(string module) => models.Contains(module);
 
     /// <summary>Adds a module if it is new.</summary>
     public void Name(string module) => modules.TryAdd(module, new Draft());
@@ -40,19 +47,43 @@ internal sealed class ModuleImport(ImportLog log, JsonObject shipped, IReadOnlyL
         modules[module].Topics.Add(topic);
     }
 
-    /// <summary>Gives the modules the topics that they read in the library's default configuration, and returns these topics.</summary>
-    public List<string> ReadDefaultTopics()
+    /// <summary>Gives the modules the input that they have in the library's default configuration, and returns their topics.</summary>
+    public List<string> ReadDefaults()
     {
-        foreach (var (name, module) in modules) module.Topics.AddRange(ShippedList(name, "topics"));
+        foreach (var name in modules.Keys.Where(shipped.ContainsKey).Except(models).ToList())
+        {
+            modules[name].Topics.AddRange(ShippedList(name, "topics"));
+            if (!hasDependencies) DependOn(name, ShippedDependencies(name));
+            log.Added.Add($"pipeline: modules.{name}: the library's default topics{(hasDependencies ? "" : " and dependencies")}");
+        }
+
         return [.. modules.Values.SelectMany(module => module.Topics)];
+    }
+
+    /// <summary>Recognizes the output topic of one of the library's modules, if the file has not named its output.</summary>
+    public void FindWriter(string topic)
+    {
+        var writer = shipped.Select(module => module.Key)
+            .FirstOrDefault(name => (prefix + name).Replace('_', '-').Equals(topic.Replace('_', '-'), StringComparison.OrdinalIgnoreCase));
+        if (writer is null || WriterOf(topic) is not null) return;
+        Name(writer);
+        modules[writer].Output ??= topic;
     }
 
     /// <summary>Returns the module that writes to a topic, or null.</summary>
     public string? WriterOf(string topic) => modules.Keys.FirstOrDefault(name => OutputOf(name) == topic);
 
+    public void TakeOwnName(string path, JsonNode? value)
+    {
+        if (!log.IsUnknown(path) && !ModuleReader.IsModuleName(Text(value))) log.Refuse(path, "must consist of letters, digits, hyphens and underscores");
+        else log.Take(path, "pipeline: an entry of \"modules\"", () => Name(ownName = Text(value)));
+    }
+
     public void TakeDependencies(string module, string path, JsonNode? value)
     {
         Name(module);
+        hasDependencies = true;
+        if (log.SkipsNone(path, value)) return;
         if (value is not JsonArray && !log.IsUnknown(path)) log.Refuse(path, "must be a list of modules");
         else if (models.Contains(module)) log.NotNeeded(path, "the shipped module keeps its own dependencies");
         else log.Take(path, $"pipeline: modules.{module}.dependsOn", () => DependOn(module, value!.AsArray().Select(Text)));
@@ -61,11 +92,12 @@ internal sealed class ModuleImport(ImportLog log, JsonObject shipped, IReadOnlyL
     public void TakeOutput(string module, string path, JsonNode? value)
     {
         Name(module);
-        log.Take(path, $"pipeline: modules.{module}.output, unchanged", () => modules[module].Output = Text(value));
+        if (!log.SkipsNone(path, value)) log.Take(path, $"pipeline: modules.{module}.output, unchanged", () => modules[module].Output = Text(value));
     }
 
     public void TakePrefix(string path, JsonNode? value)
     {
+        if (log.SkipsNone(path, value)) return;
         if (Text(value) == DefaultPrefix) log.NotNeeded(path, $"the default output topic is already {DefaultPrefix} plus the module name in upper case");
         else log.Take(path, "pipeline: \"output\" of each module whose output topic the file does not name", () => prefix = Text(value));
     }
@@ -77,26 +109,29 @@ internal sealed class ModuleImport(ImportLog log, JsonObject shipped, IReadOnlyL
         {
             Name(model);
             modules[model].Topics.AddRange(ShippedList(model, "topics"));
-            DependOn(model, shipped[model]!["dependsOn"]?.AsArray().OfType<JsonValue>().Select(Text) ?? []);
+            DependOn(model, ShippedDependencies(model));
         }
     }
 
-    public JsonObject Write() => new(modules.Keys.Select(name => KeyValuePair.Create(name, (JsonNode?)Declare(name))));
+    /// <param name="declared">The topics of the pipeline.</param>
+    public JsonObject Write(JsonObject declared) => new(modules.Keys.Select(name => KeyValuePair.Create(name, (JsonNode?)Declare(name, declared))));
 
-    private JsonObject Declare(string name)
+    private JsonObject Declare(string name, JsonObject declared)
     {
-        var declaration = models.Contains(name) ? ShippedModel(name) : OwnModule(name);
+        var declaration = models.Contains(name) ? ShippedModel(name) : OwnModule(name, declared);
         declaration["output"] = OutputOf(name);
         declaration["uploadFormat"] = "legacy";
-        if (modules[name].Output is null) log.Added.Add($"pipeline: modules.{name}.output: {OutputOf(name)}, because the file names no output topic");
+        if (modules[name].Output is null) log.Added.Add($"pipeline: modules.{name}.output: {OutputOf(name)}, because no other output topic is known");
         return declaration;
     }
 
-    private JsonObject OwnModule(string name)
+    private JsonObject OwnModule(string name, JsonObject declared)
     {
         var module = modules[name];
+        var file = $"{(name is [>= '0' and <= '9', ..] ? "_" : "")}{name.Replace('-', '_')}_service";
+        var undeclared = module.DependsOn.Select(OutputOf).Where(topic => !declared.ContainsKey(topic));
+        var callback = new CallbackPlace(name, file, module.HasInput, [.. undeclared]);
         // Without code, enabling a module would run the built-in model of the same name.
-        var callback = new CallbackPlace(name, $"{(name is [>= '0' and <= '9', ..] ? "_" : "")}{name.Replace('-', '_')}_service");
         var declaration = new JsonObject { ["enabled"] = false, ["code"] = callback.Code };
         // The shipped order of the topics is the order in which the library merges them.
         var order = ShippedList(name, "topics");
@@ -104,8 +139,9 @@ internal sealed class ModuleImport(ImportLog log, JsonObject shipped, IReadOnlyL
         var dependencies = module.DependsOn.Union(module.Topics.Select(WriterOf).OfType<string>()).ToList();
         if (topics.Count > 0) declaration["topics"] = List(topics);
         if (dependencies.Count > 0) declaration["dependsOn"] = List(dependencies);
-        if (module.HasInput) Callbacks.Add(callback);
-        log.Added.Add($"pipeline: modules.{name}: disabled, " + (module.HasInput
+        var hasCallback = module.HasInput || name == ownName;
+        if (hasCallback) Callbacks.Add(callback);
+        log.Added.Add($"pipeline: modules.{name}: disabled, " + (hasCallback
             ? $"with the \"code\" {callback.Code}"
             : $"because the file names no input for it. Dependent modules read its results from {OutputOf(name)}"));
         return declaration;
@@ -134,6 +170,9 @@ internal sealed class ModuleImport(ImportLog log, JsonObject shipped, IReadOnlyL
     }
 
     private string OutputOf(string name) => modules[name].Output ?? prefix + name.ToUpperInvariant();
+
+    // The other entries are a module's dependencies on itself.
+    private IEnumerable<string> ShippedDependencies(string module) => (shipped[module]!["dependsOn"] as JsonArray ?? []).OfType<JsonValue>().Select(Text);
 
     private List<string> ShippedList(string module, string key) => [.. (shipped[module]?[key] as JsonArray ?? []).Select(Text)];
 

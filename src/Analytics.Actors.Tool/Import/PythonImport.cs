@@ -68,9 +68,11 @@ internal sealed class PythonImport
             "data_expire_seconds" => Stage.Expiry,
             _ => Stage.Settings,
         });
-        foreach (var (topic, value) in sections[Stage.Topics].SelectMany(section => section.Value as JsonObject ?? [])) topics.FindReaders(topic, value);
+        var details = sections[Stage.Topics].SelectMany(section => section.Value as JsonObject ?? []).ToList();
+        foreach (var (topic, value) in details) topics.FindReaders(topic, value);
         foreach (var (name, value) in sections[Stage.Settings]) Section(name, value);
         modules.AddModels();
+        foreach (var (topic, _) in details) modules.FindWriter(topic);
         foreach (var (name, value) in sections[Stage.Topics]) log.Each(name, value, topics.Take);
         topics.AddUnnamed();
         foreach (var (name, value) in sections[Stage.Expiry]) topics.TakeExpiry(name, value);
@@ -87,17 +89,20 @@ internal sealed class PythonImport
             case "module_output": log.Each(name, value, ModuleOutput); break;
             case "module_output_topic_prefix": modules.TakePrefix(name, value); break;
             case "multi_consumer_mode": log.NotNeeded(name, KafkaImport.MultiConsumerMode); break;
-            case "module_name" or "max_workers" when value is null && !log.IsUnknown(name):
-                log.NotNeeded(name, "the value is None, so the default applies");
-                break;
-            case "module_name": log.Take(name, "pipeline: an entry of \"modules\"", () => modules.Name(Text(value))); break;
-            case "max_workers":
-                log.Take(name, "node: pools.default", () => node["pools"] = new JsonObject { ["default"] = value!.DeepClone() }, "ANALYTICS__Pools__default");
-                break;
+            case "module_name" or "max_workers" when log.SkipsNone(name, value): break;
+            case "module_name": modules.TakeOwnName(name, value); break;
+            case "max_workers": MaxWorkers(name, AsNumber(value)); break;
             case "logging" or "log" or "logging_config": log.Each(name, value, Logging); break;
             case var _ when source.ReferencedNames.Contains(name): log.NotNeeded(name, "its value is substituted into the keys that refer to it"); break;
             default: log.Refuse(name, UnknownKey); break;
         }
+    }
+
+    private void MaxWorkers(string path, JsonNode? value)
+    {
+        if (!log.IsUnknown(path) && !(value is JsonValue number && number.TryGetValue(out long count) && count > 0))
+            log.Refuse(path, "must be a positive integer");
+        else log.Take(path, "node: pools.default", () => node["pools"] = new JsonObject { ["default"] = value }, "ANALYTICS__Pools__default");
     }
 
     private void OffsetCommit(string key, string path, JsonNode? value)
@@ -105,7 +110,7 @@ internal sealed class PythonImport
         switch (key)
         {
             case "commit_interval_seconds": log.Take(
-                path, "node: commitIntervalSeconds", () => node["commitIntervalSeconds"] = value?.DeepClone(),
+                path, "node: commitIntervalSeconds", () => node["commitIntervalSeconds"] = AsNumber(value),
                 "ANALYTICS__CommitIntervalSeconds"); break;
             case "commit_batch_size" or "max_commit_retries"
             or "commit_retry_delay": log.NotNeeded(
@@ -132,7 +137,7 @@ internal sealed class PythonImport
         {
             case "log_file": log.Take(path, "node: log.file", () => section["file"] = Text(value), "DATA_ANALYSIS_LOG"); break;
             case "max_bytes": log.Take(
-                path, "node: log.fileBytesMax", () => section["fileBytesMax"] = value?.DeepClone(), "ANALYTICS__Log__FileBytesMax"); break;
+                path, "node: log.fileBytesMax", () => section["fileBytesMax"] = AsNumber(value), "ANALYTICS__Log__FileBytesMax"); break;
             case "backup_count" when value is JsonValue count && count.TryGetValue<long>(out var kept):
                 log.Take(path, "node: log.filesKept, which includes the current file", () => section["filesKept"] = kept + 1); break;
             case "backup_count" when log.IsUnknown(path): log.NotKnown(path, "node: log.filesKept", "ANALYTICS__Log__FilesKept"); break;
@@ -150,7 +155,7 @@ internal sealed class PythonImport
             if (kafka.Group is not null) topic["startFallback"] = kafka.Reset;
         }
 
-        log.Added.Add($"pipeline: \"start\" of every topic: {start}" + (kafka.Group is null
+        log.Added.Add($"pipeline: \"start\" of every declared topic: {start}" + (kafka.Group is null
             ? ". The old consumer group is unknown, so the switch-over can skip or repeat records"
             : $", with the \"startFallback\" {kafka.Reset} for a partition without a committed offset"));
         var pipeline = new JsonObject { [ZoneKey.Name] = shipped[ZoneKey.Name]!.DeepClone() };
@@ -161,7 +166,7 @@ internal sealed class PythonImport
         }
 
         pipeline["topics"] = topics.Topics;
-        pipeline["modules"] = modules.Write();
+        pipeline["modules"] = modules.Write(topics.Topics);
         if (pipeline["modules"] is JsonObject { Count: > 0 })
             log.Added.Add("pipeline: \"uploadFormat\" of every module: legacy, which keeps the library's field names");
         log.Added.Add($"pipeline: timeZone: {pipeline[ZoneKey.Name]}, which is not imported. Set it to the zone of your stations");

@@ -25,13 +25,14 @@ internal sealed class TopicImport(ImportLog log, JsonObject shipped, ModuleImpor
         {
             switch (key)
             {
-                case "fields" or "window_size" or "modules" when content is null && !log.IsUnknown(inner):
-                    log.NotNeeded(inner, "the value is None, so the default applies");
-                    break;
+                case "fields" or "window_size" or "modules" when log.SkipsNone(inner, content): break;
                 case "fields" or "modules" when content is not JsonArray && !log.IsUnknown(inner): log.Refuse(inner, "must be a list"); break;
                 case "fields": TakeFields(name, topic, inner, content); break;
-                case "window_size": TakeWindow(name, topic, inner, content); break;
-                case "modules": log.Take(inner, $"pipeline: \"topics\" of the modules that read {name}", () => { }); break;
+                case "window_size": TakeWindow(name, topic, inner, AsNumber(content)); break;
+                case "modules":
+                    var but = (content as JsonArray ?? []).Select(Text).Any(modules.IsModel) ? ", except for shipped modules" : "";
+                    log.Take(inner, $"pipeline: \"topics\" of the modules that read {name}{but}", () => { });
+                    break;
                 case "frequency": log.NotNeeded(inner, "the value is only informational; records are processed when they arrive"); break;
                 default: log.Refuse(inner, UnknownKey); break;
             }
@@ -43,8 +44,8 @@ internal sealed class TopicImport(ImportLog log, JsonObject shipped, ModuleImpor
     {
         if (Topics.Count == 0)
         {
-            log.Added.Add("pipeline: topics: the default topics of the library, because the file names no topic. Remove those that you do not need");
-            var read = modules.ReadDefaultTopics();
+            log.Added.Add("pipeline: topics: the default topics of the library, because no topic could be imported. Replace them with your topics");
+            var read = modules.ReadDefaults();
             foreach (var name in read.Count > 0 ? read : shipped.Select(topic => topic.Key)) Declare(name);
         }
 
@@ -104,7 +105,7 @@ internal sealed class TopicImport(ImportLog log, JsonObject shipped, ModuleImpor
         else if (isBeyondMode && shape != "fields") log.Refuse(path, $"the topic's shape \"{shape}\" keeps only the latest value of each field");
         else log.Take(path, $"pipeline: topics.{name}.window{(isBeyondMode ? ", with the mode \"append\"" : "")}", () =>
         {
-            topic["window"] = value!.DeepClone();
+            topic["window"] = value;
             if (isBeyondMode) topic["mode"] = "append";
         });
     }

@@ -59,6 +59,10 @@ internal sealed record ImportReport(
     {
         foreach (var callback in Result.Callbacks)
             yield return $"Put the callback of {callback.Module} into {FileOf(callback)} as \"{CallbackPlace.Function}\", or change the module's \"code\".";
+        foreach (var callback in Result.Callbacks.Where(callback => !callback.HasInput))
+            yield return $"Set the \"topics\" of {callback.Module}, because the file names none.";
+        foreach (var topic in Result.Callbacks.SelectMany(callback => callback.UndeclaredInputs).Distinct())
+            yield return $"If the library continues to write {topic}, declare that topic with the same \"start\" as the others.";
         if (Result.Callbacks.Count > 0)
             yield return $"Set \"enabled\" to true for these modules in {PipelineFile} before the first start. A disabled module misses its records.";
         if (Result.Pipeline["modules"] is JsonObject { Count: 0 })

@@ -37,6 +37,11 @@ public sealed class ConfigImportProperties : IDisposable
             foreach (var path in written.Select(topic => $"topics.{topic}").Concat(modules.Select(module => $"modules.{module}")))
                 report["added"]!.ToJsonString().ShouldContain(path, Case.Sensitive, $"{source}");
             ConfigCheck.Run(null, FileOf("node.json"), new Dictionary<string, string>(), json: true, TextWriter.Null, TextWriter.Null).ShouldBe(0, $"{source}");
+
+            // The calendar triggers no calls, so the check asks for a trigger if a module reads nothing else.
+            foreach (var module in pipeline["modules"]!.AsObject().Select(module => module.Value!))
+                module["enabled"] = module["dependsOn"] is not null || module["topics"]?.AsArray().Any(topic => !$"{topic}".EndsWith("CALENDAR", StringComparison.Ordinal)) == true;
+            ConfigurationFile.ReadPipeline(pipeline.ToJsonString(), "pipeline.json").Problems.ShouldBeEmpty($"{source}");
         }
     }
 

@@ -256,9 +256,30 @@ public sealed class ConfigImportTests : IDisposable
     [Theory]
     [InlineData("TOPIC_DETAIL = {'T': {'window_size': 0, 'modules': ['mine']}}", "TOPIC_DETAIL.T.window_size: value 0: ")]
     [InlineData("TOPIC_DETAIL = {'T': {'modules': ['a', 'b']}}\nMODULE_DEPENDENCIES = {'a': ['b'], 'b': ['a']}", "MODULE_DEPENDENCIES.b: value ")]
-    [InlineData("max_workers = 0", "max_workers: value 0: ")]
+    [InlineData("max_workers = 99999", "max_workers: value 99999: ")]
     public void A_problem_names_the_key_of_the_imported_file(string source, string expected) =>
         Should.Throw<BadArgumentsException>(() => Import("config.py", source, json: false)).Message.ShouldContain(expected);
+
+    [Theory]
+    [InlineData("MODULE_OUTPUT_TOPIC_PREFIX = None\nMODULE_OUTPUT_TOPICS = {'a': None}", "modules/a/output", "MODULE-OUTPUT-A")]
+    [InlineData("MODULE_OUTPUT_TOPIC_PREFIX = 'OUT.'\nMODULE_NAME = 'a'", "modules/a/output", "OUT.A")]
+    [InlineData("import os\nmax_workers = os.getenv('N', '8')\nTOPIC_DETAIL = {'T': {'window_size': '5'}}", "topics/T/window", "5")]
+    [InlineData("max_workers = 0\nMODULE_NAME = 'Load Prediction'", "modules", "{}")]
+    [InlineData("MODULE_NAME = 'station_guidance'", "modules/station_guidance/dependsOn/1", "evaluation_model")]
+    [InlineData("MODULE_NAME = 'station_guidance'", "topics/MODULE-OUTPUT-LOAD_PREDICTION/start", "latest")]
+    [InlineData("TOPIC_DETAIL = {'MODULE-OUTPUT-PV-PREDICTION': {'modules': ['a']}}", "modules/a/dependsOn/0", "pv_prediction")]
+    [InlineData("TOPIC_DETAIL = {'SCHEDULE-STATION-PARAM': {'window_size': 3}}", "topics/SCHEDULE-STATION-PARAM/mode", "append")]
+    public void Defaults_and_loose_values_are_imported_as_the_library_reads_them(string source, string path, string expected)
+    {
+        Import("config.py", source, json: false);
+        path.Split('/').Aggregate(JsonNode.Parse(File.ReadAllText(PipelineFile))!, (node, key) => (int.TryParse(key, out var index) ? node[index] : node[key])!)
+            .ToString().ShouldBe(expected);
+    }
+
+    [Fact]
+    public void The_service_itself_has_a_callback_even_if_no_topic_names_it() =>
+        JsonNode.Parse(Import("config.py", "MODULE_NAME = 'load'\nTOPIC_DETAIL = {'T': {}}", json: true))!["callbacks"]![0]!["code"]!.ToString()
+            .ShouldBe("python:load_service:callback");
 
     [Theory]
     [InlineData(false, "timeZone: +08:00, which is not imported.")]
