@@ -186,11 +186,13 @@ public class DemoTests
     [InlineData("demo --data FOLDER/no-such-folder", "no-such-folder")]
     [InlineData("demo --pipeline FOLDER/no-such-file.json", "no-such-file.json")]
     [InlineData("demo --pipeline FOLDER/wrong.json", "wrong.json: modules.load_prediction.topics")]
+    [InlineData("demo --pipeline FOLDER/own.json", "own.json does not declare the topic SCHEDULE-")]
     [InlineData("demo --data FOLDER", "charged_mel")]
     public async Task Bad_arguments_exit_with_2_and_report_the_problem(string arguments, string message)
     {
         using var folder = new TestFolder();
         await File.WriteAllTextAsync(folder.File("wrong.json"), """{"topics": {}, "modules": {"load_prediction": {"topics": ["SCHEDULE-UNKNOWN"]}}}""");
+        await File.WriteAllTextAsync(folder.File("own.json"), """{"topics": {"METERS": {}}, "modules": {}}""");
         string[] words = [.. arguments.Split(' ').Select(word => word.Replace("FOLDER", folder.Path, StringComparison.Ordinal))];
         using var output = new StringWriter();
         using var error = new StringWriter();

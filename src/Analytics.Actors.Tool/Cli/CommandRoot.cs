@@ -194,6 +194,7 @@ internal static class CommandRoot
             CheckFleet(parse.GetValue(stations), parse.GetValue(rate));
             var (drop, duplicate) = Faults(parse.GetValue(fault));
             var chosen = InputFiles.Pipeline(pipelineFile);
+            if (!isOcpp && parse.GetValue(data) is null) DemoRunner.RequireSimulatedTopics(chosen, pipelineFile ?? InputFiles.DefaultPipeline);
             var runner = new DemoRunner(
                 new DemoOptions
                 {

@@ -36,6 +36,14 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
 
     private readonly OcppDemo? ocpp = options.IsOcpp ? new OcppDemo(options, pipeline, output) : null;
 
+    /// <exception cref="BadArgumentsException">The pipeline lacks a topic that the simulated stations send to.</exception>
+    public static void RequireSimulatedTopics(PipelineConfiguration pipeline, string file)
+    {
+        if (ScheduleTopics.All.Except(pipeline.SourceTopics.Select(topic => topic.Name)).FirstOrDefault() is { } missing)
+            throw new BadArgumentsException(
+                $"Cannot run the demo: {file} does not declare the topic {missing}, which the simulated stations need. Run the demo in an empty folder.");
+    }
+
     /// <summary>Runs the demo. Returns the exit code 0 if all checks passed, and otherwise 1.</summary>
     public async Task<int> RunAsync(CancellationToken cancellation)
     {
