@@ -128,7 +128,7 @@ internal sealed class LiveTable
             shown = snapshot;
         }
 
-        if (last is not null && last != shown) writer.WriteLine(Line(last));
+        if (last is not null && Line(last) != Line(shown!)) writer.WriteLine(Line(last));
     }
 
     private static string Heading(DemoSnapshot snapshot) => string.Create(
