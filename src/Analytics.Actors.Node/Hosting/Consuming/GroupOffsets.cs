@@ -58,7 +58,8 @@ internal sealed class GroupOffsets
             if (first is null || second is null || first == second) continue;
             refusals.TryAdd(topic,
                 $"Consumer groups {shared.Group} and {own.Group} have committed different offsets for {partition}: {first} and {second}. "
-                + $"Delete the outdated offsets with \"kafka-consumer-groups.sh --delete-offsets --group GROUP --topic {topic}\". "
+                + $"Keep the group that your service used last, which is {own.Group} in multi_consumer_mode. Delete the other group's offsets with "
+                + $"\"kafka-consumer-groups.sh --bootstrap-server HOST:PORT --delete-offsets --group GROUP --topic {topic}\". "
                 + "Consumption then starts without a restart.");
         }
 
