@@ -242,7 +242,7 @@ internal sealed class CoreNode
     {
         if (process is null || !process.Step()) return false;
         Steps++;
-        if (Steps > 2_000_000) throw new InvalidOperationException("the node does not come to rest");
+        if (Steps > 2_000_000) throw new InvalidOperationException("the node does not become idle");
         if (options.CrashAtSteps.Contains(Steps)) Restart();
         return true;
     }

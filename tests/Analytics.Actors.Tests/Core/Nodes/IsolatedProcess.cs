@@ -62,7 +62,7 @@ internal sealed class IsolatedProcess
     {
         for (var steps = 0; !hasCrashed; steps++)
         {
-            steps.ShouldBeLessThan(1_000_000, "the process must come to rest");
+            steps.ShouldBeLessThan(1_000_000, "the process must become idle");
             var ready = Enumerable.Range(0, cores.Length).Where(index => mailboxes[index].Count > 0 || cores[index].NextDueMs <= NowMs).ToList();
             if (ready.Count + pending.Count == 0)
             {
