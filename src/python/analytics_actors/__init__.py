@@ -29,7 +29,7 @@ from dataclasses import dataclass
 from typing import Annotated, Any, Dict, List, Optional, TypedDict, Union
 
 __all__ = ["DataQuality", "ModuleInput", "NoResult", "Outcome", "State", "StationResult", "traceparent"]
-__version__ = "0.8.0"
+__version__ = "0.9.0"
 
 #: The private state of one station: a dict that the module changes in place. The node saves it when the call returns, and never uploads it.
 #: A parameter ``state`` that has a default value receives the state only if it has this annotation.
