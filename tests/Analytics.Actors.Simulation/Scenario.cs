@@ -20,6 +20,8 @@ internal sealed record Scenario
     /// <summary>The number of running calls from which a shard stops reading a backlog. It is not drawn, so that a seed keeps its other values.</summary>
     public int BusyCalls => 1 + (Records % 4);
 
+    public int OpenBatchBytesMax { get; init; } = 32 * 1024 * 1024;
+
     /// <summary>The number of checkpoints with write-ahead attempts after a crash. It is small, so that this phase often ends within a run.</summary>
     public int WriteAheadCheckpoints => 1 + (Records / 4);
 

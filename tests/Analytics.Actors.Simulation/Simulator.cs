@@ -5,7 +5,7 @@ using Analytics.Actors.Core.Routing;
 namespace Analytics.Actors.Simulation;
 
 /// <summary>The records, pipeline and final checks of a run. The command line option of a workload is its name in lower case.</summary>
-internal enum WorkloadKind { Standard, Telemetry, Warm, Handlers, Forecasts, Liveness, Reliability, Sessions, Transactions, Backlog, Timestamps, Outages }
+internal enum WorkloadKind { Standard, Telemetry, Warm, Handlers, Forecasts, Liveness, Reliability, Sessions, Transactions, Backlog, Timestamps, Outages, Models }
 
 internal enum Verdict { Right = 0, Crash = 3, WrongData = 4, NoProgress = 5 }
 
@@ -36,6 +36,7 @@ internal static class Simulator
         WorkloadKind.Backlog => BacklogSimulator.Run(seed, bug, nodes, keepsHistory),
         WorkloadKind.Timestamps => TimestampSimulator.Run(seed, bug, nodes, keepsHistory),
         WorkloadKind.Outages => OutageSimulator.Run(seed, bug, nodes, keepsHistory),
+        WorkloadKind.Models => ModelSimulator.Run(seed, bug, nodes, keepsHistory),
         _ => RunStandard(seed, bug, nodes, keepsHistory),
     };
 
@@ -85,6 +86,7 @@ internal static class Simulator
         CallBytesMax = 2 * scenario.OutboxBytesMax,
         WriteAheadCheckpoints = scenario.WriteAheadCheckpoints,
         OutboxBytesMax = scenario.OutboxBytesMax,
+        OpenBatchBytesMax = scenario.OpenBatchBytesMax,
         StationsMax = scenario.StationsMax,
         PassivateAfterMs = scenario.PassivateAfterMs,
         RetainedStationsMax = scenario.RetainedStationsMax,

@@ -22,7 +22,7 @@ internal readonly record struct BatchKey(string Module, string BatchId)
 }
 
 /// <summary>
-/// The actor for one batch. It waits for one outcome from every expected station, or for its deadline, and then produces one upload.
+/// The actor for one batch. It waits for one outcome from every expected station, except for stragglers, and then produces one upload.
 /// Outcomes that arrive before the manifest (the list of expected stations) are buffered. Completion counts stations, not messages. After
 /// the batch has finished, late outcomes are uploaded together as the next revision, which contains only them.
 /// </summary>
@@ -32,6 +32,9 @@ internal sealed class Batch(PendingBatch opening, string module)
 {
     /// <summary>How long late outcomes are collected into one revision, in ms.</summary>
     public const long RevisionGatherMs = 1_000;
+
+    /// <summary>No shorter call is a straggler.</summary>
+    public const long StragglerMinMs = 5_000;
 
     private BatchMembers members;
 
@@ -66,7 +69,7 @@ internal sealed class Batch(PendingBatch opening, string module)
     public long? WindowStartMs => opening.WindowStartMs;
 
     /// <summary>
-    /// True if the manifest has arrived and the batch waits for outcomes. The expected stations are known and the deadline is running.
+    /// True if the manifest has arrived and the batch waits for outcomes.
     /// </summary>
     public bool IsOpen => HasManifest && !IsFinished;
 
@@ -82,7 +85,18 @@ internal sealed class Batch(PendingBatch opening, string module)
     /// </summary>
     public int ReportedCount => HasManifest ? ExpectedCount - waiting : members.Count;
     public long OpenedMs { get; private set; }
+
+    /// <summary>When the batch becomes overdue, in ms. See <see cref="BatchConfiguration.DeadlineMs"/>.</summary>
     public long DeadlineMs { get; private set; }
+
+    /// <summary>Set while the batch is open and overdue.</summary>
+    public BatchWait? Wait { get; set; }
+
+    /// <summary>The own time of the slowest successful call, or 0 if it is too short to matter.</summary>
+    public long SlowestMs { get; private set; }
+
+    /// <summary>The size of the results that the open batch has received.</summary>
+    public long ResultBytes { get; private set; }
     public long EndedMs { get; private set; }
 
     /// <summary>
@@ -119,7 +133,7 @@ internal sealed class Batch(PendingBatch opening, string module)
     public bool HasAllOutcomes => waiting == 0;
 
     /// <summary>When the batch's next timer is due, in ms; null if it only waits for outcomes.</summary>
-    public long? DueMs => !IsFinished ? DeadlineMs : RevisionDueMs > 0 ? RevisionDueMs : unsettled > 0 ? null : RetainedUntilMs;
+    public long? DueMs => !IsFinished ? Wait?.DueMs ?? DeadlineMs : RevisionDueMs > 0 ? RevisionDueMs : unsettled > 0 ? null : RetainedUntilMs;
 
     internal bool HasManifest { get; private set; }
 
@@ -136,6 +150,12 @@ internal sealed class Batch(PendingBatch opening, string module)
     internal int RetainedStations { get; set; }
     internal int StationCount => members.Count;
 
+    /// <summary>The bytes that this batch contributes to the register's limit on open batches.</summary>
+    internal int Weight { get; set; }
+
+    /// <summary>Returns the own time from which a call is a straggler.</summary>
+    public static long StragglerMsFor(long slowestMs) => Math.Max(StragglerMinMs, 2 * slowestMs);
+
     /// <summary>Opens the batch of a single record with the stations of its manifest.</summary>
     public void Open(IReadOnlyList<string> stations, BatchConfiguration configuration, long nowMs)
     {
@@ -150,7 +170,22 @@ internal sealed class Batch(PendingBatch opening, string module)
     public void OpenWithoutManifest(BatchConfiguration configuration, long nowMs) =>
         Open([.. members.All.ToArray().Select(member => member.Station)], configuration, nowMs);
 
-    /// <summary>Sets the time until which the batch waits, normally for its manifest.</summary>
+    /// <summary>Expects the absent outcomes from a repetition of the record, after an operator has set the position back.</summary>
+    public void Reannounce(SourcePartition source, long offset) =>
+        (opening, Wait, isReshaped) = (opening with { Source = source, Offset = offset }, null, true);
+
+    /// <summary>Records that the outcomes of these stations will never arrive.</summary>
+    public void GiveUp(Predicate<string> isSkipped)
+    {
+        foreach (ref var member in members.Expected.AsSpan())
+        {
+            if (!member.IsAwaited || !isSkipped(member.Station)) continue;
+            if (member.Reported == 0) member.Outcome = Outcome.Nothing;
+            Count(ref member, 0, member.Announced - member.Reported);
+        }
+    }
+
+    /// <summary>Sets the time until which the batch waits for its manifest.</summary>
     public void Hold(long untilMs) => DeadlineMs = untilMs;
 
     /// <summary>Brings forward the timers that lie further ahead than their own duration.</summary>
@@ -159,6 +194,7 @@ internal sealed class Batch(PendingBatch opening, string module)
         // An event-time window that was opened ahead of its start waits from that start.
         var fromMs = WindowStartMs > OpenedMs ? Math.Max(nowMs, WindowStartMs.Value) : nowMs;
         DeadlineMs = Math.Min(DeadlineMs, fromMs + waitMs);
+        Wait?.DueMs = nowMs;
         RevisionDueMs = Math.Min(RevisionDueMs, nowMs + RevisionGatherMs);
         RetainedUntilMs = Math.Min(RetainedUntilMs, nowMs + retentionMs);
     }
@@ -170,6 +206,7 @@ internal sealed class Batch(PendingBatch opening, string module)
         var deadlineMs = Math.Max(nowMs, WindowStartMs ?? nowMs) + configuration.DeadlineMs;
         if (!HasManifest) Begin(nowMs, deadlineMs);
         else if (!IsFinished && !isClosed) DeadlineMs = deadlineMs;
+        Wait = null;
         // The outcomes of a late record may have arrived before its manifest.
         foreach (var station in stations) PlanRevision(Announce(station, 1), nowMs);
     }
@@ -194,6 +231,9 @@ internal sealed class Batch(PendingBatch opening, string module)
             if (outcome.HasPipelineVersion) PipelineVersion = Math.Max(PipelineVersion ?? 0, outcome.PipelineVersion);
         }
 
+        if (outcome.Outcome == Outcome.Result) ResultBytes += own.Result.Length;
+        SlowestMs = Math.Max(SlowestMs, outcome.SlowestMs);
+        Wait?.OutcomeArrived(HasAllOutcomes, nowMs);
         RecordMs = Math.Max(RecordMs, outcome.RecordMs);
         traces.Add(outcome.TraceParent);
         IsReprocessed |= outcome.Reprocessed;
@@ -215,6 +255,7 @@ internal sealed class Batch(PendingBatch opening, string module)
     {
         isReshaped = true;
         EndedMs = nowMs;
+        Wait = null;
         RetainedUntilMs = nowMs + configuration.Batch.RetentionMs;
         return Upload(configuration, outputs, handlers, nowMs);
     }
@@ -312,6 +353,7 @@ internal sealed class Batch(PendingBatch opening, string module)
             Count(ref member, 0, (saved.OutcomeCount == 0 ? 1 : saved.OutcomeCount) - member.Reported);
             member.Outcome = (Outcome)saved.Outcome;
             member.Result = saved.Result.Memory;
+            ResultBytes += saved.Result.Length;
             member.IsUploaded = saved.Uploaded;
             member.IsKept = saved.Kept;
             member.Detail = member.Outcome != Outcome.Result ? saved.Reason : saved.HasVersion ? saved.Version : state.Version;
@@ -334,6 +376,7 @@ internal sealed class Batch(PendingBatch opening, string module)
         RevisionDueMs = state.RevisionDueMs;
         IsReprocessed = state.Reprocessed;
         RecordMs = state.RecordMs;
+        SlowestMs = state.SlowestMs;
         PipelineVersion = state.HasPipelineVersion ? state.PipelineVersion : null;
     }
 

@@ -1,27 +1,23 @@
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Positions;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Routing;
-using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Core.Batches;
 
 /// <summary>
-/// Holds the batches of one shard. A manifest opens a batch, and outcomes, event time or a deadline finish it. A finished batch is retained for late
+/// Holds the batches of one shard. A manifest opens a batch, and outcomes, event time or a review finish it. A finished batch is retained for late
 /// outcomes, which are uploaded as its next revision. An outcome is too late if its batch was removed, or if the retention has ended and the call itself
 /// ran longer than the retention. Such an outcome is counted, and its result becomes a dead letter.
 /// </summary>
 /// <remarks>The manifests of one source partition arrive in offset order. An outcome for an unknown batch is therefore early if the deduplication offset of
 /// the manifests is still below its record's offset. Otherwise the batch has already been removed.</remarks>
-/// <param name="progress">The positions of the other shards. A batch waits past its deadline for a shard that is still catching up.</param>
 /// <param name="isAhead">Returns true if this shard has not yet read the given offset of a source partition.</param>
 internal sealed class BatchRegister(
-    ShardSettings settings, ShardOutputs outputs, IBatchHandlers handlers, DedupOffsets dedupOffsets, TopicPartition log, StoredPositions progress,
-    Func<SourcePartition, long, bool> isAhead, DeadlineHolds holds)
+    ShardSettings settings, ShardOutputs outputs, IBatchHandlers handlers, DedupOffsets dedupOffsets, TopicPartition log,
+    Func<SourcePartition, long, bool> isAhead)
 {
     // A manifest arrives shortly after its record's station events, unless this shard is lagging.
     private const long HeldMaxMs = 600_000;
@@ -29,12 +25,11 @@ internal sealed class BatchRegister(
     // Limit of batches that buffer early outcomes while this shard is lagging.
     private const int HeldCountMax = 10_000;
 
-    // Limit of overdue batches that may wait for lagging shards, and the interval at which the lag is checked again.
-    private const int OverdueCountMax = 10_000;
-    private const long OverdueMs = 1_000;
+    // The estimated memory of an open batch and of each of its stations, without the results.
+    private const int BatchBytes = 3_000, MemberBytes = 120;
 
-    // A batch of a backlog times out if neither a record nor an outcome of that backlog has arrived for this long.
-    private const long BacklogStalledMs = 35_000;
+    // A few large batches must not pause a shard, so each batch counts for at most this fraction of the limit.
+    private const int OpenBatchesMin = 8;
 
     private readonly Dictionary<BatchKey, Batch> batches = [];
     private readonly Dictionary<BatchKey, Batch> finished = [];
@@ -44,13 +39,11 @@ internal sealed class BatchRegister(
     // The finished batches, oldest first, and the number of stations that they retain.
     private readonly SortedSet<(long EndedMs, BatchKey Key)> retained = new(BatchesByTime.Instance);
     private int retainedStations;
-    private long backlogOutcomeMs;
+    private long openBytes;
     private Batch? last;
     private readonly SortedDictionary<string, WindowClock> clocks = new(StringComparer.Ordinal);
     private readonly List<EntityState> deletedRows = [];
     private readonly HashSet<Batch> dirty = [];
-
-    private readonly HashSet<BatchKey> overdue = [];
 
     // Batches whose manifest has not arrived.
     private readonly HashSet<Batch> held = [];
@@ -79,6 +72,9 @@ internal sealed class BatchRegister(
 
     /// <summary>The number of outcomes that arrived too late for their batch.</summary>
     public long LateOutcomes { get; set; }
+
+    /// <summary>The utilization of the limit on open batches.</summary>
+    public double Fullness => openBytes / (double)settings.OpenBatchBytesMax;
 
     public bool IsDirty => dirty.Count > 0 || deletedRows.Count > 0;
 
@@ -120,10 +116,17 @@ internal sealed class BatchRegister(
             var key = new BatchKey(name, manifest.BatchId);
             if (finished.ContainsKey(key)) continue;
             var batch = Find(key) ?? Add(new PendingBatch(manifest.BatchId, source, manifest.Offset), name);
-            if (batch.IsOpen) continue;
+            if (batch.IsOpen)
+            {
+                batch.Reannounce(source, manifest.Offset);
+                Changed(batch);
+                Schedule(batch);
+                continue;
+            }
+
             batch.Open(manifest.Stations, BatchSettings(module, manifest.Topic), nowMs);
             Opened(batch);
-            if (batch.IsComplete(module.Batch)) End(batch, module, false, nowMs);
+            if (batch.IsComplete(module.Batch)) End(batch, module, null, nowMs);
         }
 
         if (manifest.Windows.Count > 0) AddToWindows(manifest, source, nowMs);
@@ -184,13 +187,14 @@ internal sealed class BatchRegister(
             return;
         }
 
-        if (batch.HasManifest && IsOfBacklog(batch, outputs.Clocks.Of(module))) backlogOutcomeMs = nowMs;
         if (batch.IsFinished) AfterLate(batch, module, nowMs);
-        else if (IsComplete(batch, module)) End(batch, module, false, nowMs);
+        else if (IsComplete(batch, module)) End(batch, module, null, nowMs);
+        else Schedule(batch);
     }
 
-    /// <summary>Finishes the batches whose deadline has passed, uploads due revisions, and removes batches whose retention has ended.</summary>
-    public void TimePassed(long nowMs)
+    /// <summary>Reviews the overdue batches, uploads due revisions, and removes batches whose retention has ended.</summary>
+    /// <param name="review">Must call <see cref="End"/>, or <see cref="Schedule"/> with a later time.</param>
+    public void TimePassed(Action<Batch, ModuleConfiguration, long> review, long nowMs)
     {
         while (timers.FirstDue(nowMs) is { } due)
         {
@@ -199,12 +203,6 @@ internal sealed class BatchRegister(
             if (!batch.HasManifest)
             {
                 OnManifestTimeout(batch, module, nowMs);
-            }
-            else if (module is not null && holds.Covers(batch))
-            {
-                overdue.Remove(batch.Key);
-                holds.Waiting.Add(batch);
-                timers.Set(batch, null);
             }
             else if (batch.IsFinished)
             {
@@ -217,28 +215,14 @@ internal sealed class BatchRegister(
                 if (module is null || !batch.IsAwaited(nowMs)) Remove(batch);
                 else Schedule(batch);
             }
-            else if (module is not null && MustWait(batch, module, nowMs))
+            else if (module is null)
             {
-                // The extension is not persisted. A new owner re-evaluates the original deadline.
-                batch.Hold(nowMs + OverdueMs);
-                Schedule(batch);
+                End(batch, null, SplitCause.RemovedModule, nowMs);
             }
             else
             {
-                outputs.Raise(new TimerFired(outputs.Shard, "deadline", batch.Key.BatchId));
-                // A window in which every station has reported completes at its deadline and does not count as timed out.
-                End(batch, module, module is null || !batch.HasAllOutcomes, nowMs);
+                review(batch, module, nowMs);
             }
-        }
-    }
-
-    /// <summary>Restarts the timers of the batches that no hold covers any more.</summary>
-    public void HoldsExpired()
-    {
-        foreach (var batch in holds.Waiting.Where(batch => !holds.Covers(batch)).ToList())
-        {
-            holds.Waiting.Remove(batch);
-            Schedule(batch);
         }
     }
 
@@ -248,8 +232,7 @@ internal sealed class BatchRegister(
         foreach (var batch in batches.Values.Concat(finished.Values))
         {
             if (!settings.Pipeline.Modules.TryGetValue(batch.Key.Module, out var module)) continue;
-            var waitMs = batch.HasManifest ? Math.Max(BatchSettings(module, batch.Opening.Source.Topic).DeadlineMs, overdue.Contains(batch.Key) ? OverdueMs : 0)
-                : HeldMaxMs;
+            var waitMs = batch.HasManifest ? BatchSettings(module, batch.Opening.Source.Topic).DeadlineMs : HeldMaxMs;
             batch.LimitTimers(waitMs, module.Batch.RetentionMs, nowMs);
             Schedule(batch);
         }
@@ -266,9 +249,9 @@ internal sealed class BatchRegister(
         deletedRows.Clear();
     }
 
-    // A module's deadline comes after the deadlines of its dependencies.
-    private BatchConfiguration BatchSettings(ModuleConfiguration module, string topic) =>
-        settings.Pipeline.Plans.OfSource(topic).Find(module.Name)?.Batch ?? module.Batch;
+    // An explicit deadline, and the time at which an idle window closes, follow those of the module's dependencies.
+    private BatchConfiguration BatchSettings(ModuleConfiguration module, string topic) => module.Batch is { HasDeadline: false, Kind: BatchKind.Record }
+        ? module.Batch : settings.Pipeline.Plans.OfSource(topic).Find(module.Name)?.Batch ?? module.Batch;
 
     private bool IsHolding(int count) => held.Count >= count && held.Count(batch => isAhead(batch.Opening.Source, batch.Opening.Offset)) >= count;
 
@@ -313,30 +296,8 @@ internal sealed class BatchRegister(
 
         batch.OpenWithoutManifest(module.Batch, nowMs);
         Opened(batch);
-        End(batch, module, false, nowMs);
+        End(batch, module, null, nowMs);
     }
-
-    private bool MustWait(Batch batch, ModuleConfiguration module, long nowMs)
-    {
-        var waits = (overdue.Count < OverdueCountMax || overdue.Contains(batch.Key)) && (IsCatchingUp(batch, module, nowMs) || AwaitsShard(batch, nowMs));
-        if (waits) overdue.Add(batch.Key);
-        else overdue.Remove(batch.Key);
-        return waits;
-    }
-
-    // The calls of a backlog queue behind each other, and its timers wait for further records. A window may also get further stations.
-    private bool IsCatchingUp(Batch batch, ModuleConfiguration module, long nowMs)
-    {
-        var clock = outputs.Clocks.Of(module);
-        return IsOfBacklog(batch, clock) && (!batch.HasAllOutcomes || clock.IsLagging)
-            && nowMs - Math.Max(clock.BacklogMs, backlogOutcomeMs) is >= 0 and < BacklogStalledMs;
-    }
-
-    private static bool IsOfBacklog(Batch batch, GroupClock clock) => clock.BacklogMs > 0 && batch.OpenedMs <= clock.BacklogMs + OverdueMs;
-
-    // Shards catch up at different speeds after an outage. A station whose shard has not reached the record must not time out.
-    private bool AwaitsShard(Batch batch, long nowMs) => !batch.HasAllOutcomes && batch.Expected.Any(member => member.IsAwaited
-        && progress.IsApproaching(new ShardId(Murmur2.Partition(member.Station, settings.ShardCount)), batch.Opening.Source, batch.Opening.Offset, nowMs));
 
     private void Opened(Batch batch)
     {
@@ -370,7 +331,7 @@ internal sealed class BatchRegister(
         foreach (var clock in moved)
         {
             var module = settings.Pipeline.Modules[clock.Module];
-            foreach (var batch in clock.Open.Where(batch => IsComplete(batch, module)).ToList()) End(batch, module, false, nowMs);
+            foreach (var batch in clock.Open.Where(batch => IsComplete(batch, module)).ToList()) End(batch, module, null, nowMs);
         }
     }
 
@@ -402,14 +363,17 @@ internal sealed class BatchRegister(
     private bool IsComplete(Batch batch, ModuleConfiguration module) =>
         (batch.WindowStartMs is null || IsClosed(batch, module)) && batch.IsComplete(module.Batch);
 
-    private bool IsClosed(Batch batch, ModuleConfiguration module) =>
+    /// <summary>Returns true if the watermark has closed the window of a batch.</summary>
+    public bool IsClosed(Batch batch, ModuleConfiguration module) =>
         batch.WindowStartMs + module.Batch.LengthMs + module.Batch.LatenessMs <= ClockOf(batch).HighestMs;
 
-    private void End(Batch batch, ModuleConfiguration? module, bool timedOut, long nowMs)
+    /// <param name="cause">Null if the batch is complete.</param>
+    /// <param name="station">A station that the cause concerns.</param>
+    public void End(Batch batch, ModuleConfiguration? module, SplitCause? cause, long nowMs, string station = "")
     {
         var results = module is null ? 0 : batch.Finish(module, outputs, handlers, nowMs);
-        outputs.Raise(timedOut
-            ? new BatchTimedOut(outputs.Shard, batch.Key.Module, batch.Key.BatchId, batch.ExpectedCount, results)
+        outputs.Raise(cause is { } why
+            ? new BatchTimedOut(outputs.Shard, batch.Key.Module, batch.Key.BatchId, batch.ExpectedCount, results, why, station)
             : new BatchCompleted(outputs.Shard, batch.Key.Module, batch.Key.BatchId, batch.ExpectedCount, results));
         if (module is null || !batch.IsAwaited(nowMs))
         {
@@ -418,8 +382,6 @@ internal sealed class BatchRegister(
         }
 
         batches.Remove(batch.Key);
-        overdue.Remove(batch.Key);
-        holds.Waiting.Remove(batch);
         if (batch.WindowStartMs is not null) ClockOf(batch).Open.Remove(batch);
         finished.Add(batch.Key, batch);
         Changed(batch);
@@ -470,17 +432,23 @@ internal sealed class BatchRegister(
         batch.RetainedStations = batch.StationCount;
     }
 
-    private void Schedule(Batch batch)
+    /// <summary>Updates the batch's timer and its share of <see cref="Fullness"/>.</summary>
+    public void Schedule(Batch batch)
     {
-        // A batch that the retention limit has just evicted needs no timer.
-        if (!batch.IsRemoved) timers.Set(batch, batch.DueMs);
+        timers.Set(batch, batch.IsRemoved ? null : batch.DueMs);
+        // A batch that needs further records must not pause reading. The limits on pending calls bound such batches, and the local ones.
+        var counts = batch is { IsOpen: true, IsRemoved: false, WindowStartMs: null, Opening.IsHome: false }
+            && batch.Wait?.Reason?.Status.Delay != OutcomeDelay.Input;
+        var bytes = counts ? BatchBytes + ((long)MemberBytes * batch.StationCount) + batch.ResultBytes : 0;
+        openBytes -= batch.Weight;
+        openBytes += batch.Weight = (int)Math.Min(bytes, settings.OpenBatchBytesMax / OpenBatchesMin);
     }
 
     private void Remove(Batch batch)
     {
         if (batch.IsRemoved) return;
         batch.IsRemoved = true;
-        timers.Set(batch, null);
+        Schedule(batch);
         batches.Remove(batch.Key);
         if (finished.Remove(batch.Key))
         {
@@ -496,8 +464,6 @@ internal sealed class BatchRegister(
         }
 
         dirty.Remove(batch);
-        if (holds.Waiting.Count > 0) holds.Waiting.Remove(batch);
-        overdue.Remove(batch.Key);
         batch.Delete(deletedRows);
     }
 

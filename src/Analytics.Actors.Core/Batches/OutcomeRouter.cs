@@ -30,7 +30,7 @@ internal sealed class OutcomeRouter(ShardSettings settings, ShardOutputs outputs
     public void Route(
         string station, string module, in PendingBatch pending, Outcome outcome, ReadOnlyMemory<byte> result, string reason,
         int attempt, long nowMs,
-        CompletedCall? call = null, string? version = null, long? forecastStartMs = null)
+        CompletedCall? call = null, string? version = null, long? forecastStartMs = null, long slowestMs = 0)
     {
         if (IsTooLarge(result))
         {
@@ -40,7 +40,8 @@ internal sealed class OutcomeRouter(ShardSettings settings, ShardOutputs outputs
         }
 
         var isResult = outcome == Outcome.Result;
-        var common = new CommonOutcome(module, pending, outcome, reason, attempt, isResult ? version ?? "" : "", isResult ? forecastStartMs : null);
+        var common = new CommonOutcome(
+            module, pending, outcome, reason, attempt, isResult ? version ?? "" : "", isResult ? forecastStartMs : null, slowestMs);
         outputs.Recent.Add(new RecentOutcome(nowMs, station, module, pending.BatchId, outcome, reason, attempt, call));
         var own = new StationOutcome(station, result, call?.TookMs ?? 0);
         if (!outputs.TryForward(common, own)) Deliver(common, own, nowMs);
@@ -61,6 +62,7 @@ internal sealed class OutcomeRouter(ShardSettings settings, ShardOutputs outputs
         message.TraceParent = pending.TraceParent ?? "";
         message.Reprocessed = pending.IsReprocessed;
         message.RecordMs = Math.Max(0, pending.RecordMs);
+        message.SlowestMs = common.SlowestMs;
         message.Version = common.Version;
         if (common.Outcome != Outcome.Nothing) message.PipelineVersion = PipelineVersion;
         else message.ClearPipelineVersion();

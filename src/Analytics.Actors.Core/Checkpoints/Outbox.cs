@@ -78,6 +78,10 @@ internal sealed class Outbox
         where pair.Value.Entries.Count > 0 && pair.Key.Topic.StartsWith(MessageChannel.Events, StringComparison.Ordinal)
         select pair.Value.Entries.Last().Entry;
 
+    /// <summary>Returns the unacknowledged entries of the matching destinations, in order for each destination.</summary>
+    public IEnumerable<OutboxEntry> PendingFor(Predicate<TopicPartition> matches) =>
+        from pair in channels where pair.Value.Entries.Count > 0 && matches(pair.Key) from queued in pair.Value.Entries select queued.Entry;
+
     /// <summary>True if a channel has entries that its receiver has not acknowledged.</summary>
     public bool HasEntriesFor(TopicPartition channel) => channels.GetValueOrDefault(channel)?.Entries.Count > 0;
 

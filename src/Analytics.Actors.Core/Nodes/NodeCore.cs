@@ -44,7 +44,6 @@ internal sealed class NodeCore
     private readonly List<OutboxEntry> sendable = [];
     private readonly ShardReaders sources;
     private readonly List<ShardId> reading = [];
-    private readonly StoredPositions positions = new();
     private readonly Dictionary<string, long> appliedBefore = new(StringComparer.Ordinal);
 
     // Uncollected events of shards that this node has given up.
@@ -170,7 +169,7 @@ internal sealed class NodeCore
     {
         ObserveClock(nowMs);
         // Frequent messages mark only the slots that they affect.
-        isAnyTouched |= message is not (RunArrived or MessageArrived or PositionsSeen or LogEndsSeen or CallReturned
+        isAnyTouched |= message is not (RunArrived or MessageArrived or LogEndsSeen or CallRunning or CallReturned
             or CallReleased or CallDoubted or EvidenceCounted or OutputsSent or OutputRefused or TimePassed);
         switch (message)
         {
@@ -181,7 +180,6 @@ internal sealed class NodeCore
                 if (arrived.Message.Evidence is { } evidence && arrived.Message.StoreId == shardSettings.StoreId) effects.Add(new ReportEvidence(evidence));
                 break;
             case SourceOpened opened: sources.Open(opened.Opening, nowMs); break;
-            case PositionsSeen seen: positions.Update(seen.Positions, nowMs); break;
             case EpochsSeen seen: CheckEpochs(seen, nowMs, effects); break;
             case LogEndsSeen(var ends, var isPeriodic):
                 // The clock was set back during the request, so the response would look like the end of an outage.
@@ -197,6 +195,7 @@ internal sealed class NodeCore
             case SourceClosed closed: sources.Close(closed.Partition); break;
             case CallReturned returned: Touch(returned.Call.Shard)?.CallReturned(
                 returned.Call, returned.Outcome, returned.Releases, nowMs); break;
+            case CallRunning running: Find(running.Call.Shard)?.Calls.Running(running.Call, running.ElapsedMs); break;
             case CallReleased released: Touch(released.Call.Shard)?.CallReleased(released.Call, nowMs); break;
             case CallDoubted doubted: Touch(doubted.Call.Shard)?.Suspensions.Doubt(doubted.Call, doubted.HasEnded, nowMs); break;
             case EvidenceCounted counted: Touch(counted.Shard)?.Suspensions.Share(counted.Evidence); break;
@@ -381,7 +380,7 @@ internal sealed class NodeCore
         }
 
         Enter(slot);
-        var shard = new Shard(shardSettings, recovered, positions, new TurnBudget(settings.Meter, settings.TurnCostMax), nowMs);
+        var shard = new Shard(shardSettings, recovered, new TurnBudget(settings.Meter, settings.TurnCostMax), nowMs);
         if (isHolding) shard.Calls.Hold();
         shard.Outputs.UsesSchema15 = isUpgradeComplete;
         suspensions.Started(shard, nowMs);

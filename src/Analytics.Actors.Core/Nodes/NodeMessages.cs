@@ -52,8 +52,8 @@ internal sealed record LoadFailed(ShardLoad Load, string Reason) : NodeMessage;
 /// <summary>A source partition is available for reading, or its incarnation or routing rules have changed.</summary>
 internal sealed record SourceOpened(SourceOpening Opening) : NodeMessage;
 
-/// <summary>The committed positions of all shards in the cluster.</summary>
-internal sealed record PositionsSeen(IReadOnlyList<ShardPosition> Positions) : NodeMessage;
+/// <summary>The code of a call has run for this long. The host reports each slow call every <see cref="Stations.CallTimes.ReportMs"/>.</summary>
+internal sealed record CallRunning(CallId Call, long ElapsedMs) : NodeMessage;
 
 /// <summary>The epochs of the shards in the store. A shard that neither commits nor loads would otherwise never notice that it was fenced.</summary>
 internal sealed record EpochsSeen(IReadOnlyDictionary<ShardId, Epoch> Epochs) : NodeMessage;

@@ -17,7 +17,7 @@ internal sealed record ModuleResumed(string Module, bool RestoresAttempts) : Sup
 /// <param name="Probe">The call that the shards should offer as a probe, or null for none.</param>
 internal sealed record HeldCallsRequested(string Module, ProbeKind? Probe) : SupervisorMessage;
 
-/// <summary>A running call may be the first victim of an outage, so the deadlines of its batches must not run.</summary>
+/// <summary>A running call may be the first victim of an outage, so its batches must wait for it.</summary>
 /// <param name="HasEnded">True if the call has failed and its code has stopped. A batch handler can then start its next call.</param>
 internal sealed record CallDoubted(CallId Call, bool HasEnded) : NodeMessage;
 

@@ -27,6 +27,9 @@ internal abstract class VirtualTimeNode
 
     // A message for the core, or an output that returns as a source record.
     private readonly Queue<(NodeMessage? Message, OutboxEntry? Output)> work = new();
+
+    // The calls that wait for Return and have not reached their timeout. They count as running, because an offline run has no queue.
+    private readonly Dictionary<CallId, (long StartMs, long TimeoutMs)> running = [];
     private readonly List<ShardEvent> events = [];
     private readonly List<RoutedRun> runs = [];
     private readonly LogRecord[] oneRecord = new LogRecord[1];
@@ -70,6 +73,7 @@ internal abstract class VirtualTimeNode
     /// </summary>
     public void Return(CallId call, CallOutcome outcome)
     {
+        running.Remove(call);
         Handle(new CallReturned(call, outcome, true));
         Drain();
     }
@@ -82,6 +86,12 @@ internal abstract class VirtualTimeNode
         while (core.NextDueMs is { } due && due <= untilMs)
         {
             NowMs = Math.Max(NowMs, skipsIdleWork ? AfterIdleSweeps(due, untilMs) : due);
+            foreach (var (call, (startMs, timeoutMs)) in running)
+            {
+                core.Handle(new CallRunning(call, NowMs - startMs), NowMs, Effects);
+                if (NowMs - startMs > timeoutMs) running.Remove(call);
+            }
+
             Handle(new TimePassed());
             Drain();
         }
@@ -176,6 +186,7 @@ internal abstract class VirtualTimeNode
                 break;
             case BeginCall begin:
                 if (OnCall(begin.Call) is { } outcome) Post(new CallReturned(begin.Call.Id, outcome, true));
+                else running[begin.Call.Id] = (NowMs, begin.Call.Module.CallTimeoutMs);
                 break;
             case Warn warn:
                 throw new InvalidOperationException(warn.Text);

@@ -8,7 +8,7 @@ namespace Analytics.Actors.Core.Outputs;
 /// <summary>The fields of a <see cref="BatchOutcome"/> that the stations of a batch usually have in common.</summary>
 /// <param name="Version">The version of the module; empty unless the outcome is a result.</param>
 internal readonly record struct CommonOutcome(
-    string Module, PendingBatch Batch, Outcome Outcome, string Reason, int Attempt, string Version, long? ForecastStartMs);
+    string Module, PendingBatch Batch, Outcome Outcome, string Reason, int Attempt, string Version, long? ForecastStartMs, long SlowestMs = 0);
 
 /// <summary>
 /// Collects a shard's outcomes for the batches of other shards until its next checkpoint. Consecutive outcomes of a batch with the same common fields form
@@ -34,6 +34,8 @@ internal sealed class OutcomeGroups(long pipelineVersion, int envelopeBytesMax)
     private int lastUsed;
 
     public bool IsEmpty => groups.Count == 0;
+
+    public bool Contains(string module, string batchId) => newestOfBatch.ContainsKey((module, batchId));
 
     /// <summary>Appends an outcome to the newest group of its batch. Returns false if that group does not fit.</summary>
     public bool TryJoin(in CommonOutcome common, in StationOutcome own)
@@ -109,6 +111,8 @@ internal sealed class OutcomeGroups(long pipelineVersion, int envelopeBytesMax)
     private void Write(in Group group)
     {
         var start = writer.Length;
+        writer.Number(BatchOutcome.SlowestMsFieldNumber, group.Common.SlowestMs);
+        var othersStart = writer.Length;
         var member = members[group.Last];
         for (; member.Previous >= 0; member = members[member.Previous])
         {
@@ -118,8 +122,8 @@ internal sealed class OutcomeGroups(long pipelineVersion, int envelopeBytesMax)
             writer.Varint((ulong)member.TookMs);
         }
 
-        if (writer.Length > start) writer.Close(BatchOutcome.OthersFieldNumber, start);
-        var (module, batch, outcome, reason, attempt, version, forecastStartMs) = group.Common;
+        if (writer.Length > othersStart) writer.Close(BatchOutcome.OthersFieldNumber, othersStart);
+        var (module, batch, outcome, reason, attempt, version, forecastStartMs, _) = group.Common;
         if (forecastStartMs is { } firstPeriodMs) writer.OptionalNumber(BatchOutcome.ForecastStartMsFieldNumber, firstPeriodMs);
         writer.Text(BatchOutcome.VersionFieldNumber, version);
         if (outcome != Outcome.Nothing) writer.OptionalNumber(BatchOutcome.PipelineVersionFieldNumber, pipelineVersion);

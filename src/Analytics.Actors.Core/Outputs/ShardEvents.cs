@@ -108,8 +108,13 @@ internal sealed record OutcomeAccepted(ShardId Shard, string Module, string Batc
 /// <summary>A batch completed. Results is the number of stations in its upload, or 0 if no upload was sent.</summary>
 internal sealed record BatchCompleted(ShardId Shard, string Module, string BatchId, int Expected, int Results) : ShardEvent(Shard);
 
-/// <summary>A batch reached its deadline. Results is the number of stations in its upload.</summary>
-internal sealed record BatchTimedOut(ShardId Shard, string Module, string BatchId, int Expected, int Results) : ShardEvent(Shard);
+/// <summary>Why the first upload of a batch lacks outcomes.</summary>
+internal enum SplitCause { Deadline, Straggler, StalledShard, SkippedRecord, RemovedModule, Size }
+
+/// <summary>A batch ended without some of its outcomes. Results is the number of stations in its upload.</summary>
+/// <param name="Station">One of the stations without an outcome, or empty.</param>
+internal sealed record BatchTimedOut(ShardId Shard, string Module, string BatchId, int Expected, int Results, SplitCause Cause, string Station)
+    : ShardEvent(Shard);
 
 /// <summary>The late results and errors of a finished batch were uploaded as its next revision.</summary>
 internal sealed record BatchRevised(ShardId Shard, string Module, string BatchId, int Revision, int Results, int Failed)

@@ -365,6 +365,7 @@ internal static class ModuleReader
             LengthMs = batch.Find("length")?.Duration() ?? 0,
             LatenessMs = batch.Find("lateness")?.Duration(zeroAllowed: true) ?? 0,
             DeadlineMs = batch.Find("deadline")?.Duration() ?? defaults.DeadlineMs,
+            HasDeadline = batch.Has("deadline"),
             CompleteAt = batch.Find("completeAt")?.Number(0, 1),
             RetentionMs = batch.Find("retention")?.Duration() ?? defaults.RetentionMs,
         };

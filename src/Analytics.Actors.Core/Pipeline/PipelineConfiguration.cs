@@ -541,7 +541,12 @@ internal sealed record BatchConfiguration
     /// <summary>The length of the event-time window of a window batch.</summary>
     public long LengthMs { get; init; }
     public long LatenessMs { get; init; }
+
+    /// <summary>The time after a batch's last record from which the batch is overdue. A window batch then closes.</summary>
     public long DeadlineMs { get; init; } = 5_000;
+
+    /// <summary>True if an overdue batch ends. Otherwise it waits for all calls except stragglers.</summary>
+    public bool HasDeadline { get; init; }
 
     /// <summary>
     /// The fraction of the expected stations, from 0.0 to 1.0, whose outcomes complete the batch. If null, all stations are required.

@@ -27,6 +27,12 @@ internal sealed class PartitionCursor(TopicPartition partition)
     /// <summary>True if the last fetch left records unread.</summary>
     public bool HasBacklog { get; set; }
 
+    /// <summary>True if the shard holds fetched records that it has not taken yet.</summary>
+    public bool HasWaitingRun { get; set; }
+
+    /// <summary>When the shard last took records, in ms; 0 if it has taken none.</summary>
+    public long ReceivedMs { get; set; }
+
     public PartitionPosition Position => new(partition, Next!.Value, last?.TimestampMs ?? -1, last?.Checksum ?? 0, Incarnation);
 
     public void Restore(PartitionPosition position)

@@ -163,7 +163,7 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
     {
         SkipTo(cursor, next, before);
         UnsavedOffsets += next - cursor.Counted;
-        cursor.Counted = next;
+        (cursor.Counted, cursor.ReceivedMs) = (next, nowMs);
         if (Warming.Advance(cursor.Partition, cursor.Received)) outputs.Raise(new WarmingFinished(outputs.Shard));
         movedSinceMs ??= moved.Count > 0 ? nowMs : null;
     }
@@ -180,6 +180,10 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
     public bool IsAhead(SourcePartition source, long offset) =>
         Of(new TopicPartition(source.Topic, source.Partition)) is { Next: { } next } cursor
         && (cursor.Incarnation < source.Incarnation || (cursor.Incarnation == source.Incarnation && next <= offset));
+
+    /// <summary>Returns true if the shard has not applied the record, and has fetched records of its partition.</summary>
+    public bool IsApproaching(SourcePartition source, long offset) =>
+        IsAhead(source, offset) && Of(new TopicPartition(source.Topic, source.Partition)).HasWaitingRun;
 
     /// <summary>Returns true if the last fetch of any partition of the topic left records unread.</summary>
     public bool HasBacklog(string topic) => cursors.Values.Any(cursor => cursor.HasBacklog && cursor.Partition.Topic == topic);

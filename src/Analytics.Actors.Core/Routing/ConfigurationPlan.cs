@@ -304,6 +304,7 @@ internal sealed record ConfigurationPlan(
 
     private static string Batches(ModuleConfiguration module) => module.Batch.Kind switch
     {
+        BatchKind.Record when !module.Batch.HasDeadline => "one batch per record, without a deadline",
         BatchKind.Record => $"one batch per record, with a deadline of {Duration(module.Batch.DeadlineMs)}",
         BatchKind.Window => $"one batch per event-time window of {Duration(module.Batch.LengthMs)}",
         _ => "one record per result",

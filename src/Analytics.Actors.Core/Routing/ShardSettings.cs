@@ -72,6 +72,9 @@ internal sealed record ShardSettings
     /// <summary>The outbox size in bytes at which a shard applies backpressure.</summary>
     public long OutboxBytesMax { get; init; } = 16 * 1024 * 1024;
 
+    /// <summary>The estimated size of the open batches at which a shard applies backpressure.</summary>
+    public int OpenBatchBytesMax { get; init; } = 32 * 1024 * 1024;
+
     /// <summary>How long the store retains dead letters, in milliseconds.</summary>
     public long DeadLetterTtlMs { get; init; } = 14L * 24 * 3_600_000;
 

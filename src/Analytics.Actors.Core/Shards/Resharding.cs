@@ -280,8 +280,8 @@ internal sealed class Resharding
             },
         };
         // Any shard may receive the delayed calls.
-        if (Present.SelectMany(before => states[before.Shard].DeadlineHolds).SelectMany(hold => hold.Modules).Distinct().ToList() is [_, ..] delayed)
-            state.DeadlineHolds.AddRange(Enumerable.Range(0, count).Select(number => new DeadlineHold { Shard = number, Modules = { delayed } }));
+        if (Present.SelectMany(before => states[before.Shard].Delayed).SelectMany(entry => entry.Modules).Distinct().ToList() is [_, ..] delayed)
+            state.Delayed.Add(new DelayedModules { Shard = shard.Value, Modules = { delayed } });
         foreach (var clocks in Present.SelectMany(before => states[before.Shard].WindowClocks)
             .GroupBy(clock => (clock.Module, clock.Topic)))
         {

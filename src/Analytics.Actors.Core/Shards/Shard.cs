@@ -4,12 +4,12 @@ using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Handlers;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
-using Analytics.Actors.Core.Positions;
 using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Shards.Outages;
+using Analytics.Actors.Core.Shards.Waits;
 using Analytics.Actors.Core.Sources;
 using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Core.Stations.Devices;
@@ -44,7 +44,8 @@ internal sealed class Shard
     private readonly RecordCursor cursor;
     private readonly GlobalWindows globals;
     private readonly ShardBacklog backlog;
-    private readonly DeadlineHolds holds;
+    private readonly StatusExchange exchange;
+    private readonly OverdueBatches overdue;
     private readonly IdleClocks idleClocks;
     private readonly ISourceObserver[] observers;
 
@@ -64,8 +65,7 @@ internal sealed class Shard
     private byte[] committedState;
     private (ShardCheckpoint Checkpoint, IReadOnlyList<TopicPartition> Held, long? TakenMs)? committing;
 
-    /// <param name="otherShards">The positions of the other shards, as the node last read them from the store.</param>
-    public Shard(ShardSettings settings, RecoveredShard recovered, StoredPositions otherShards, TurnBudget turn, long nowMs)
+    public Shard(ShardSettings settings, RecoveredShard recovered, TurnBudget turn, long nowMs)
     {
         this.settings = settings;
         this.turn = turn;
@@ -79,16 +79,14 @@ internal sealed class Shard
         Calls = new CallRegister(Outputs, recovered.ReleasedGracefully ? 0 : settings.WriteAheadCheckpoints, settings.BusyCallsOf);
         cursors = new PartitionCursors(settings, Outputs, recovered.MinVersion);
         Handlers = new BatchHandlers(settings, Outputs, Calls);
-        holds = new DeadlineHolds(Id, settings.ShardCount);
-        backlog = new ShardBacklog(settings, Outputs, Calls, Handlers, holds);
+        // Each object calls only objects that were created before it: arrivals call stations, stations call batches, and batches call handlers.
+        Batches = new BatchRegister(settings, Outputs, Handlers, DedupOffsets, deduplicator.BatchLog, cursors.IsAhead);
+        backlog = new ShardBacklog(settings, Outputs, Calls, Handlers, Batches, cursors);
         observers = [.. settings.Pipeline.DeviceWindows.Values
             .Select(window => IDeviceProtocol.Instance.CreateSourceObserver(window, settings, Outputs)).OfType<ISourceObserver>()];
         Progress = new ShardProgress(settings, Id, Outputs.Clocks, cursors, observers, nowMs);
         idleClocks = new IdleClocks(settings, Progress, Outputs.Clocks, cursors, backlog, observers);
 
-        // Each object calls only objects that were created before it: arrivals call stations, stations call batches, and batches call
-        // handlers.
-        Batches = new BatchRegister(settings, Outputs, Handlers, DedupOffsets, deduplicator.BatchLog, otherShards, cursors.IsAhead, holds);
         var outcomes = new OutcomeRouter(settings, Outputs, Batches);
 
         var pipeline = settings.Pipeline;
@@ -107,12 +105,15 @@ internal sealed class Shard
         arrivals = new Arrivals(
             settings, stationContext, stations, backlog, dispatcher, batches, cursors, observers, receiver, deduplicator, cursor, turn);
         messages = new ShardMessages(settings, Outputs, Calls, cursors, backlog, arrivals, batches, receiver);
-        Suspensions = new ShardSuspensions(settings, Outputs, Calls, stations, Batches, holds, backlog, cursors, messages);
+        Suspensions = new ShardSuspensions(settings, Outputs, Calls, stations, backlog, cursors, messages);
+        var statuses = new OutcomeStatuses(settings, Outputs, Calls, stations, backlog, cursors, Suspensions);
+        exchange = new StatusExchange(Id, statuses, messages);
+        overdue = new OverdueBatches(settings, Outputs, Batches, statuses, exchange, cursors, nowMs);
 
         Scores = stationContext.Scores;
         FirstEntries = stationContext.Derived.FirstEntries;
         recovery = new ShardRecovery(
-            pipeline, Outputs, Calls, globals, stations, cursors, Batches, DedupOffsets, receiver, deduplicator, Scores, observers, holds,
+            pipeline, Outputs, Calls, globals, stations, cursors, Batches, DedupOffsets, receiver, deduplicator, Scores, observers, Suspensions,
             settings.IsExactlyOnce);
         recovery.Load(recovered, nowMs);
         Handlers.Restore(recovered.Entities, nowMs);
@@ -231,6 +232,7 @@ internal sealed class Shard
             if (Handlers.NextDueMs is { } handler) due = Math.Min(due, handler);
             if (messages.NextDueMs is { } again) due = Math.Min(due, again);
             if (Suspensions.NextDueMs is { } review) due = Math.Min(due, review);
+            if (exchange.NextDueMs is { } response) due = Math.Min(due, response);
             return due;
         }
     }
@@ -247,7 +249,7 @@ internal sealed class Shard
     /// <summary>True if the shard has changes for a checkpoint.</summary>
     public bool IsDirty => !IsOutdated
         && (IsUrgent || cursors.IsDirty || cursors.HasOldSkips || stations.IsDirty || Batches.IsDirty || Handlers.IsDirty || globals.IsDirty
-            || Outputs.DeadLetters.IsDirty || holds.IsDirty);
+            || Outputs.DeadLetters.IsDirty || Suspensions.IsDirty);
 
     /// <summary>
     /// True if the unsaved changes can wait longer than a checkpoint interval. The next owner would restore them from a few records without
@@ -255,7 +257,7 @@ internal sealed class Shard
     /// </summary>
     public bool MayDefer =>
         MayDeferPositions && stations.ChangedCount < Math.Min(DeferredMax, settings.StationsMax) && !IsUrgent && !Calls.HasUnsavedProgress
-        && !stations.HasChangedTimelines && !Batches.IsDirty && !Handlers.IsDirty && !Outputs.DeadLetters.IsDirty && !holds.IsDirty;
+        && !stations.HasChangedTimelines && !Batches.IsDirty && !Handlers.IsDirty && !Outputs.DeadLetters.IsDirty && !Suspensions.IsDirty;
 
     /// <summary>
     /// True if outbox acknowledgements are unsaved. They are written with the next change, or alone after a delay. Otherwise a crash would
@@ -280,7 +282,7 @@ internal sealed class Shard
         IsOutdated ? Outputs.Outbox.UnacknowledgedCount == 0
             : Calls.RunningCount == 0 && Outputs.Outbox.OutputCount == 0 && !Outputs.IsWaiting;
 
-    // Other shards extend the deadlines of their batches for a lagging shard only while its stored positions advance.
+    // The stored positions of a lagging shard must show its progress.
     private bool MayDeferPositions =>
         cursors.UnsavedOffsets < DeferredMax && Fullness < DeferringFullnessMax && !Array.Exists(Outputs.Clocks.All, static clock => clock.IsLagging);
 
@@ -327,15 +329,18 @@ internal sealed class Shard
     /// <summary>See <see cref="ShardMessages.Receive"/>.</summary>
     public void Receive(ShardMessage message, long nowMs)
     {
-        Suspensions.Receive(message, nowMs);
         messages.Receive(message, nowMs);
+        if (message.StoreId != settings.StoreId || Calls.IsClosed) return;
+        for (var index = 0; index < message.StatusRequests.Count; index++) exchange.Receive(message.From, message.StatusRequests[index]);
+        for (var index = 0; index < message.Statuses.Count; index++) overdue.Receive(message.From, message.Statuses[index], nowMs);
     }
 
     /// <summary>See <see cref="ShardMessages.Take"/>.</summary>
     public void TakeMessages(long nowMs, List<NodeEffect> effects)
     {
         messages.Take(nowMs, effects);
-        Suspensions.TakeMessages(nowMs, effects);
+        Suspensions.TakeMessages(effects);
+        exchange.TakeMessages(effects);
     }
 
     /// <summary>Collects the pending store reads: the required stations and the next page of a scan.</summary>
@@ -388,7 +393,8 @@ internal sealed class Shard
         stations.FireTimers(nowMs);
         cursors.TimePassed(nowMs);
         Suspensions.TimePassed(nowMs);
-        Batches.TimePassed(nowMs);
+        Batches.TimePassed(overdue.Review, nowMs);
+        exchange.RespondIfDue(overdue.Receive, nowMs);
         Handlers.StartDue(nowMs);
         if (nowMs - sweptMs < SweepIntervalMs) return;
         sweptMs = nowMs;
@@ -403,6 +409,7 @@ internal sealed class Shard
         sweptMs = Math.Min(sweptMs, nowMs);
         stations.ClockSetBack(byMs, nowMs);
         Suspensions.ClockSetBack(byMs);
+        exchange.ClockSetBack();
         Batches.LimitTimers(nowMs);
         Handlers.LimitTimers(nowMs);
     }

@@ -1,13 +1,15 @@
 using Analytics.Actors.Core.Batches;
 using Analytics.Actors.Core.Handlers;
 using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Stations;
 
 namespace Analytics.Actors.Core.Shards;
 
 /// <summary>Measures the shard's unfinished work for backpressure.</summary>
-internal sealed class ShardBacklog(ShardSettings settings, ShardOutputs outputs, CallRegister calls, BatchHandlers handlers, DeadlineHolds holds)
+internal sealed class ShardBacklog(
+    ShardSettings settings, ShardOutputs outputs, CallRegister calls, BatchHandlers handlers, BatchRegister batches, PartitionCursors cursors)
 {
     // A group may occupy this many times the free capacity. One group thus gets 80% of the shard, and several busy groups get equal shares.
     private const double ShareFactor = 4;
@@ -28,18 +30,30 @@ internal sealed class ShardBacklog(ShardSettings settings, ShardOutputs outputs,
     /// <summary>True if the shard has refused a message of another shard. The shard requests a retransmission when it has capacity again.</summary>
     public bool HasRefusedMessages { get; set; }
 
-    /// <summary>True if the shard would accept refused events now.</summary>
-    public bool AcceptsRefusedEvents => Fullness < 1 || overtaken.Count > 0;
+    /// <summary>True if the shard has refused forwarded events, and has not accepted them since.</summary>
+    public bool HasRefusedEvents => refused.Count > 0;
 
     /// <summary>
-    /// The highest utilization among the limits on pending calls, their inputs, outbox bytes, buffered records and held batches. Reading pauses at 1.
+    /// A fetched record for which a batch of another shard waits. Open batches do not pause reading before it, or two shards could wait for each other.
+    /// </summary>
+    public (SourcePartition Source, long Offset)? AwaitedRecord { get; set; }
+
+    /// <summary>True if the shard would accept refused events now.</summary>
+    public bool AcceptsRefusedEvents => WorkShare < 1 || overtaken.Count > 0;
+
+    /// <summary>
+    /// The highest utilization among the limits on pending calls, their inputs, outbox bytes, buffered records and open batches. Reading pauses at 1.
     /// Results that wait for a batch handler count as outbox bytes. A buffered record counts as one call for each of its stations.
     /// </summary>
-    public double Fullness =>
-        Math.Max(Math.Max(CallShare(calls.PendingCount + stationEvents, calls.InputBytes), BufferShare), calls.IsHolding ? 0 : holds.Fullness);
+    public double Fullness => Math.Max(WorkShare, BatchShare);
 
     /// <summary>True from the <see cref="Fullness"/> at which a single group of topics is paused.</summary>
     public bool IsNearLimit => Capacity(Fullness, Fullness) <= NearlyNothing;
+
+    // Open batches may wait for forwarded events, so only this share limits those events.
+    private double WorkShare => Math.Max(CallShare(calls.PendingCount + stationEvents, calls.InputBytes), BufferShare);
+
+    private double BatchShare => calls.IsHolding || (AwaitedRecord is var (source, offset) && cursors.IsApproaching(source, offset)) ? 0 : batches.Fullness;
 
     // The highest utilization among the limits that all topics use in the same way.
     private double BufferShare =>
@@ -49,10 +63,11 @@ internal sealed class ShardBacklog(ShardSettings settings, ShardOutputs outputs,
         (outputs.Outbox.OutputBytes + outputs.ForwardedBytes + (calls.IsHolding ? 0 : handlers.Bytes)) / (double)settings.OutboxBytesMax;
 
     /// <summary>
-    /// Returns by how much a group may raise <see cref="Fullness"/>. Buffered bytes are not tracked by group, so they count for every group with a backlog.
+    /// Returns by how much a group may raise <see cref="Fullness"/>. Buffered bytes and open batches are not tracked by group, so they
+    /// count for every group with a backlog.
     /// </summary>
     public double CapacityFor(TopicLoad load, bool hasBacklog) =>
-        Capacity(Fullness, Math.Max(CallShare(load.Calls + load.BufferedEvents, load.InputBytes), hasBacklog ? BufferShare : 0));
+        Capacity(Fullness, Math.Max(CallShare(load.Calls + load.BufferedEvents, load.InputBytes), hasBacklog ? Math.Max(BufferShare, BatchShare) : 0));
 
     /// <summary>True if pending calls alone have used up the capacity of a group.</summary>
     public bool IsExhaustedBy(TopicLoad load) => Capacity(CallShare(calls.PendingCount, calls.InputBytes), CallShare(load.Calls, load.InputBytes)) <= 0;
@@ -66,7 +81,7 @@ internal sealed class ShardBacklog(ShardSettings settings, ShardOutputs outputs,
     /// </summary>
     public bool Admit(InboundChannel channel)
     {
-        if (Fullness < 1 || overtaken.Contains(channel))
+        if (WorkShare < 1 || overtaken.Contains(channel))
         {
             refused.Remove(channel);
             return true;

@@ -5,6 +5,7 @@ using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Shards.Outages;
 using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Core.Windows;
 using Google.Protobuf;
@@ -18,7 +19,7 @@ internal sealed class ShardRecovery(
     PipelineConfiguration pipeline, ShardOutputs outputs, CallRegister calls, GlobalWindows globals, ShardStations stations,
     PartitionCursors cursors,
     BatchRegister batches, DedupOffsets offsets, MessageReceiver receiver, Deduplicator deduplicator, ShardScores scores,
-    ISourceObserver[] observers, DeadlineHolds holds, bool isExactlyOnce)
+    ISourceObserver[] observers, ShardSuspensions suspensions, bool isExactlyOnce)
 {
     private readonly StateWriter writer = new();
 
@@ -28,7 +29,7 @@ internal sealed class ShardRecovery(
         var state = ShardState.Parser.ParseFrom(recovered.ShardState);
         calls.NextTriggerId = Math.Max(1, state.NextTrigger);
         calls.Modules.Worked.AddRange(state.WorkedModules.Intersect(pipeline.Callables.Select(module => module.Name)));
-        holds.Restore(state.DeadlineHolds, nowMs);
+        suspensions.Restore(state.Delayed);
         deduplicator.MissingRecords = state.MissingRecords;
         batches.LateOutcomes = state.LateOutcomes;
         outputs.DeadLetters.Restore(state.LastDeadLetter, state.LastDeadLetterMs);
@@ -66,7 +67,7 @@ internal sealed class ShardRecovery(
     /// </summary>
     public byte[] Save()
     {
-        Write(ShardState.DeadlineHoldsFieldNumber, holds.Save());
+        Write(ShardState.DelayedFieldNumber, suspensions.Save());
         for (var index = calls.Modules.Worked.Count - 1; index >= 0; index--) writer.Text(ShardState.WorkedModulesFieldNumber, calls.Modules.Worked[index]);
         Write(ShardState.MergedChannelsFieldNumber, outputs.Channels.All);
         writer.Number(ShardState.LookupDigestFieldNumber, stations.Scan.SavedLookupDigest);

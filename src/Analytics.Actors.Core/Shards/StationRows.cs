@@ -188,6 +188,7 @@ internal static class StationRows
                 RecordMs = saved.RecordMs,
                 ReadyMs = saved.ReadyMs,
                 Row = saved.Row,
+                Times = saved.SlowestMs > 0 ? new CallTimes { SlowestMs = saved.SlowestMs } : null,
             };
             station.CoreIsDirty |= AttemptPolicy.Restore(station.Context.Calls, trigger, saved.Attempts, saved.Failures, saved.Crashes);
             foreach (var id in saved.Awaits) trigger.Awaits.Add(id);

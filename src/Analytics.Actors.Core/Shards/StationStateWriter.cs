@@ -112,6 +112,7 @@ internal static class StationStateWriter
         var (progress, input) = ((fields & Fields.Progress) != 0, (fields & Fields.Input) != 0);
         if (progress)
         {
+            state.Number(TriggerState.SlowestMsFieldNumber, trigger.Times?.SlowestMs ?? 0);
             state.Number(TriggerState.RowFieldNumber, trigger.Row);
             state.Number(TriggerState.ReadyMsFieldNumber, trigger.ReadyMs);
             state.Number(TriggerState.CrashesFieldNumber, trigger.Crashes);

@@ -66,6 +66,7 @@ internal static class AttemptPolicy
     {
         if (trigger.Failures == 0) return false;
         (trigger.Attempts, trigger.Failures, trigger.RetryDueMs) = (trigger.Crashes, 0, 0);
+        trigger.Times?.SpentMs = 0;
         return true;
     }
 

@@ -146,6 +146,11 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
     public (ICallOwner Owner, Trigger Trigger)? FindRunning(CallId call) =>
         pending.TryGetValue(call.Trigger, out var found) && found.Trigger.RunningIn is not null && IdOf(found.Trigger) == call ? found : null;
 
+    public void Running(CallId call, long elapsedMs)
+    {
+        if (FindRunning(call) is var (_, trigger)) (trigger.Times ??= new CallTimes()).RunningMs = elapsedMs;
+    }
+
     public bool MayRunIsolated(Trigger trigger) => trigger == isolated && isolatedOutcome == IsolatedOutcome.None;
 
     public bool IsIsolated(CallId call) => call.Trigger == isolated?.Id;

@@ -185,6 +185,7 @@ internal struct StationCalls
         queue.WaitUntilMs = nowMs + module.CallTimeoutMs + (outcome.Kind == CallOutcomeKind.Deferred ? DeferredWaitMs : 0);
         station.CoreIsDirty = true;
         var isFinal = !AttemptPolicy.TryScheduleRetry(module, trigger, outcome, nowMs);
+        CallTimes.AttemptEnded(station, trigger, outcome, nowMs);
         if (outcome.Kind != CallOutcomeKind.Deferred)
         {
             outputs.Raise(new CallEnded(

@@ -72,6 +72,8 @@ internal sealed class Trigger(long id, string module)
     /// <summary>The time at which the call starts and ends in a backlog, as it does in an offline run.</summary>
     public long BacklogTimeMs => Math.Max(ReadyMs, Captured?.TimeMs ?? 0);
 
+    public CallTimes? Times { get; set; }
+
     /// <summary>The number of attempts that returned an error.</summary>
     public int Failures { get; set; }
 

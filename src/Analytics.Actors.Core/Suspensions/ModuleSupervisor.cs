@@ -12,6 +12,9 @@ internal sealed class ModuleSupervisor(string node, ISupervisorHost host)
 {
     private readonly Dictionary<string, SupervisedModule> modules = new(StringComparer.Ordinal);
 
+    /// <summary>True if an admitted call is queued or running.</summary>
+    public bool HasCalls => modules.Values.Any(module => module.HasCalls);
+
     /// <summary>Returns true if the host must run the call. Otherwise the supervisor has taken care of it.</summary>
     public bool Admit(ModuleCall call) => Of(call.Module.Name).Admit(call);
 

@@ -45,6 +45,8 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
 
     public CodeStatus Status => new(verdict.WasCalled, verdict.Successes, verdict.Failures, verdict.Error, repeatedCalls, failedCalls);
 
+    public bool HasCalls => running.Count > 0;
+
     private bool MaySuspend => maxPauseMs > 0 && !isSkipping;
 
     public bool Admit(ModuleCall call)
@@ -57,7 +59,7 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
             return false;
         }
 
-        // Code that hangs shows no failure before the deadlines of its first batches.
+        // Code that hangs shows no failure before its first batches are overdue.
         if (hasUnprovenCode && call.HasWorked && MaySuspend) host.Post(new CallDoubted(call.Id, HasEnded: false));
         running.Add(call, Excuse.None);
         if (call.HasWorked) witnesses++;

@@ -67,10 +67,12 @@ internal sealed class BoundsChecker(Cluster cluster)
     public void Settled(SimulatedProcess process, SimulatedExecutor executor, Action<Finding> report)
     {
         if (!cluster.IsHealing) return;
-        foreach (var shard in executor.Core.Running.Where(shard => shard.IsDirty || shard.HasAcknowledged))
+        foreach (var shard in executor.Core.Running)
         {
             var key = (process.Name, shard.Id, shard.Epoch);
-            if (!dirtySince.TryGetValue(key, out var since)) dirtySince.Add(key, cluster.World.NowMs);
+            // A shard whose calls wait for a commit stays dirty until it learns of that commit.
+            if (!shard.IsDirty && !shard.HasAcknowledged) dirtySince.Remove(key);
+            else if (!dirtySince.TryGetValue(key, out var since)) dirtySince.Add(key, cluster.World.NowMs);
             else if (cluster.World.NowMs - since > CheckpointWithinMs)
             {
                 report(new Finding(

@@ -61,7 +61,7 @@ internal sealed class ExecutorGroup
             case ShardsLost lost:
                 foreach (var shards in lost.Shards.GroupBy(Of)) shards.Key.Post(new ShardsLost([.. shards]));
                 break;
-            case SourceOpened or ConfigurationChanged or PositionsSeen or EpochsSeen or LogEndsSeen or StopRequested or BarrierReached or TimePassed
+            case SourceOpened or ConfigurationChanged or EpochsSeen or LogEndsSeen or StopRequested or BarrierReached or TimePassed
                 or SupervisorMessage:
                 foreach (var executor in executors) executor.Post(message);
                 break;
@@ -82,6 +82,7 @@ internal sealed class ExecutorGroup
 
     private static ShardId ShardOf(NodeMessage message) => message switch
     {
+        CallRunning running => running.Call.Shard,
         MessageArrived arrived => new ShardId(arrived.Message.To),
         CallReturned returned => returned.Call.Shard,
         CallReleased released => released.Call.Shard,

@@ -131,9 +131,7 @@ internal sealed class SimulatedStore
     public IReadOnlyList<EntityState> StationRows(ShardId shard) => Now(store.ReadEntitiesAsync(shard, EntityKind.Station, null, default));
 
     /// <summary>Returns the positions of all shards as of their last checkpoints.</summary>
-    public IReadOnlyList<PartitionPosition> AllPositions() => [.. ShardPositions().Select(position => position.Position)];
-
-    public IReadOnlyList<ShardPosition> ShardPositions() => Now(store.ReadPositionsAsync(default));
+    public IReadOnlyList<PartitionPosition> AllPositions() => [.. Now(store.ReadPositionsAsync(default)).Select(position => position.Position)];
 
     /// <summary>Updates the metadata of source partitions and returns all rows.</summary>
     public IReadOnlyList<PartitionRow> Sources(IReadOnlyList<PartitionRow> changed) => Now(store.UpdateSourcesAsync(changed, default));

@@ -112,7 +112,6 @@ internal sealed class SourceHost
                 if (openings.TryGetValue(row.Partition, out var opened) && opened.Incarnation < row.Incarnation) Open(row.Partition);
             }
 
-            process.Handle(new PositionsSeen(cluster.Store.ShardPositions()));
             var shards = process.Executors.Running.Select(shard => shard.Id).Distinct();
             if (++polls % PollsPerEpochCheck == 0) process.Handle(new EpochsSeen(shards.ToDictionary(shard => shard, cluster.Store.EpochOf)));
         }

@@ -9,7 +9,7 @@ using Analytics.Actors.Core.Suspensions;
 namespace Analytics.Actors.Simulation;
 
 /// <summary>One cluster that runs the outage workload, with or without its outages.</summary>
-internal sealed class OutageRun
+internal sealed class OutageRun : IPooledModules
 {
     private const string Down = "outage";
 
@@ -31,6 +31,8 @@ internal sealed class OutageRun
     }
 
     public Cluster Cluster { get; }
+
+    public int[] PoolSizes => [2, 4, 100];
 
     /// <summary>The number of calls that an outage has failed for good.</summary>
     public int LostCalls { get; private set; }
@@ -80,7 +82,8 @@ internal sealed class OutageRun
         foreach (var process in Cluster.Alive.ToList()) process.Post(() => act(process.Pool!));
     }
 
-    /// <summary>Returns the outcome of a call that starts now. For a timeout, it also returns when the code stops, or null if it never does.</summary>
+    public long DurationOf(ModuleCall call, in CallOutcome outcome) => Cluster.World.Between(1, 20);
+
     public (CallOutcome Outcome, long? StopsAfterMs) OutcomeOf(ModuleCall call)
     {
         var nowMs = Cluster.World.NowMs - World.StartMs;
@@ -100,6 +103,8 @@ internal sealed class OutageRun
         if (outcome.IsSuccess) stations.Clear();
         if (outcome.Reason != Down) return;
         failed[(process.Name, call.Id)] = call;
+        // A real pool cancels the calls of a shard that it has given up.
+        if (!call.IsProbe && process.Executors.Find(call.Id.Shard)?.Epoch != call.Id.Epoch) return;
         if (workload.IsEvidence(call) && !lost.Contains((call.Module.Name, call.Input.Station))) stations.Add(call.Input.Station);
     }
 

@@ -32,9 +32,9 @@ internal static class OutageBugs
             OnMessage = (_, message) => [message is CallDoubted doubted ? doubted with { HasEnded = false } : message],
             FavorScenario = scenario => scenario with { Shards = 2 },
         },
-        InEffects("no-deadline-holds", "outage-transparent: the deadlines in other shards do not run", effect => effect is SendMessage { Message.Hold: not null } ? null : effect),
+        BatchBugs.InStatuses("no-extended-deadlines", "outage-transparent: the deadlines in other shards do not run", status => status.ExtendsDeadline = false),
         PlantedBugs.Favoring(
-            InState("forget-deadline-holds", "outage-transparent: the deadlines do not run after a takeover", state => state.DeadlineHolds.Clear()),
+            InState("forget-delayed-modules", "outage-transparent: the deadlines do not run after a takeover", state => state.Delayed.Clear()),
             faults => faults with { RebalanceEveryMs = 500 }),
         InEffects("no-probes", "outage-transparent: a probe ends a suspension", effect => effect is ReportHeldCalls held ? held with { Offer = null } : effect),
         () => new("probe-only-oldest", "outage-transparent: the newest input shows that only some records are bad")
@@ -59,7 +59,7 @@ internal static class OutageBugs
         return recovered with { ShardState = state.ToByteArray() };
     });
 
-    private static Func<PlantedBug> InModules(string name, string breaks, Func<ModuleConfiguration, ModuleConfiguration> change) => () => new(name, breaks)
+    internal static Func<PlantedBug> InModules(string name, string breaks, Func<ModuleConfiguration, ModuleConfiguration> change) => () => new(name, breaks)
     {
         OnSettings = settings => settings with
         {

@@ -37,8 +37,8 @@ internal sealed partial class Workload
             "MODULE-OUTPUT-SPAN": { "station": "station_id" }READINGS
           },
           "modules": {
-            "first": { "topics": ["METERS", "CALENDAR", "TARIFFS"], "requires": ["METERS"], "callTimeout": "5s", "batch": { "kind": "record", "retention": "1s" } },
-            "second": { "topics": ["ORDERS"], "dependsOn": ["first"], "requires": "any", "coalesce": "COALESCE", "batch": { "kind": "record", "retention": "1s" } },
+            "first": { "topics": ["METERS", "CALENDAR", "TARIFFS"], "requires": ["METERS"], "callTimeout": "5s", "batch": { "kind": "record", "deadline": "5s", "retention": "1s" } },
+            "second": { "topics": ["ORDERS"], "dependsOn": ["first"], "requires": "any", "coalesce": "COALESCE", "batch": { "kind": "record", "deadline": "5s", "retention": "1s" } },
             "third": { "topics": ["METERS"], "dependsOn": ["second"], "requires": "any", "onIncomplete": "wait" },
             "span": { "topics": ["METERS"], "batch": { "kind": "window", "length": "3s", "lateness": "500ms" } },
             "echo": { "topics": [], "dependsOn": ["span"] },

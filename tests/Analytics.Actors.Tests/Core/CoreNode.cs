@@ -49,6 +49,9 @@ internal sealed record CoreNodeOptions
     /// <summary>The steps after which the process crashes and a new one starts.</summary>
     public IReadOnlySet<int> CrashAtSteps { get; init; } = new HashSet<int>();
 
+    /// <summary>True if the calls that wait for <see cref="CoreNode.Complete"/> count as queued. Otherwise they count as running.</summary>
+    public bool QueuesHeldCalls { get; init; }
+
     /// <summary>The maximum number of records of a partition that are read together.</summary>
     public int RunLengthMax { get; init; } = 1;
 
@@ -57,7 +60,10 @@ internal sealed record CoreNodeOptions
 }
 
 /// <summary>A call as the module received it.</summary>
-internal sealed record SeenCall(string Module, string Station, JsonObject Input, ModuleCall Call);
+internal sealed record SeenCall(string Module, string Station, JsonObject Input, ModuleCall Call)
+{
+    public long StartMs { get; init; }
+}
 
 /// <summary>
 /// Runs the production node core and its source reader on virtual time, with topic logs and a store that survive restarts. A test can discard the
@@ -93,13 +99,6 @@ internal sealed class CoreNode
 
     /// <summary>True to report the end offsets as the barriers of a resharding, as <c>store reshard</c> does.</summary>
     public bool IsAligning { get; set; }
-
-    /// <summary>Reports the checkpointed positions of shards to the node.</summary>
-    public void ReportPositions(params IReadOnlyList<ShardPosition> positions)
-    {
-        process!.Handle(new PositionsSeen(positions));
-        Run();
-    }
 
     /// <summary>Delivers a message again.</summary>
     public void Redeliver(ShardMessage message)
@@ -467,6 +466,7 @@ internal sealed class CoreNode
 
         public void TimePassed()
         {
+            foreach (var held in node.options.QueuesHeldCalls ? [] : waiting) Core.Handle(new CallRunning(held.Call.Id, node.NowMs - held.StartMs), node.NowMs, []);
             Send(new HubTimePassed());
             Handle(new TimePassed());
         }
@@ -645,7 +645,10 @@ internal sealed class CoreNode
 
         private void Call(ModuleCall call)
         {
-            var seen = new SeenCall(call.Module.Name, call.Input.Station, (JsonObject)JsonNode.Parse(call.Input.ToJson(), documentOptions: Deep)!, call);
+            var seen = new SeenCall(call.Module.Name, call.Input.Station, (JsonObject)JsonNode.Parse(call.Input.ToJson(), documentOptions: Deep)!, call)
+            {
+                StartMs = node.NowMs,
+            };
             node.Calls.Add(seen);
             Do($"call {call.Module.Name} {call.Input.Station}", () =>
             {

@@ -5,6 +5,9 @@ internal static class SmallPipelines
 {
     public const string Meters = "METERS", Params = "PARAMS", Orders = "ORDERS", Calendar = "CALENDAR";
 
+    /// <summary>A module option.</summary>
+    public const string Deadline = """ "batch": { "deadline": "5s" }""";
+
     /// <summary>Returns a pipeline with one list topic that has one value per station, and one module "m" on that topic.</summary>
     public static string OneModule(string moduleOptions = "", string topicOptions = "") => Build(
         $$"""{{Quote(Meters)}}: { "envelope": "list", "fields": ["value"]{{Also(topicOptions)}} }""",

@@ -4,7 +4,6 @@ using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Handlers;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Positions;
 using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Shards;
@@ -23,11 +22,9 @@ internal static class StationContexts
         var calls = new CallRegister(outputs);
         var cursors = new PartitionCursors(settings, outputs, 0);
         var handlers = new BatchHandlers(settings, outputs, calls);
-        var holds = new DeadlineHolds(outputs.Shard, 1);
-        var batches = new BatchRegister(
-            settings, outputs, handlers, new DedupOffsets(), new TopicPartition(settings.BatchTopic, 0), new StoredPositions(), cursors.IsAhead, holds);
+        var batches = new BatchRegister(settings, outputs, handlers, new DedupOffsets(), new TopicPartition(settings.BatchTopic, 0), cursors.IsAhead);
         var windowContexts = new WindowContexts(pipeline.TimeZone, long.MaxValue, topic => pipeline.Plans.Of(topic.Name), pipeline.Spans);
-        var backlog = new ShardBacklog(settings, outputs, calls, handlers, holds);
+        var backlog = new ShardBacklog(settings, outputs, calls, handlers, batches, cursors);
         var progress = new ShardProgress(settings, outputs.Shard, outputs.Clocks, cursors, [], 0);
         var idleClocks = new IdleClocks(settings, progress, outputs.Clocks, cursors, backlog, []);
         return new StationContext(

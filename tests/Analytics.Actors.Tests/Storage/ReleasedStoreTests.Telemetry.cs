@@ -24,7 +24,7 @@ public sealed partial class ReleasedStoreTests
     public static TheoryData<string> WithTelemetry =>
     [
         FourthStopped, FourthKilled, FourthStoppedOnServer, FourthKilledOnServer, SixthStopped, SixthKilled, SixthStoppedOnServer, SixthKilledOnServer,
-        SeventhStopped, SeventhKilled, SeventhStoppedOnServer, SeventhKilledOnServer,
+        SeventhStopped, SeventhKilled, SeventhStoppedOnServer, SeventhKilledOnServer, .. (IEnumerable<string>)WithDeployments,
     ];
 
     [Theory, Trait("Tier", "Gate")]

@@ -54,6 +54,10 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
     private const string SeventhStopped = "cb597572-stopped.db.gz", SeventhKilled = "cb597572-killed.db.gz",
         SeventhStoppedOnServer = "cb597572-stopped.sql.gz", SeventhKilledOnServer = "cb597572-killed.sql.gz";
 
+    /// <summary>Databases of the eighth release, which have deployed code. The node was killed while a module was suspended.</summary>
+    private const string EighthStopped = "7d826edc-stopped.db.gz", EighthKilled = "7d826edc-killed.db.gz",
+        EighthStoppedOnServer = "7d826edc-stopped.sql.gz", EighthKilledOnServer = "7d826edc-killed.sql.gz";
+
     public static TheoryData<string> WithStations =>
     [
         Stopped, StoppedLater, Killed, KilledOnServer, SecondStopped, SecondKilled, ThirdStopped, ThirdKilled, ThirdStoppedOnServer,
@@ -84,9 +88,10 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
             rows.Order(StringComparer.Ordinal).ShouldBe(expected!.Select(Line).Order(StringComparer.Ordinal), table);
         }
 
-        // No method returns the superseded sessions of a node, the offsets granted to routers, or the last founder of the cluster.
+        // No method returns the superseded sessions of a node, the offsets granted to routers, or the last founder of the cluster. No method
+        // returns all columns of the other tables in this list.
         released.Rows(Superseded).Select(Line).ShouldBe(superseded.Select(Line), ignoreOrder: true);
-        foreach (var table in new[] { "source_grant", "cluster_founder" })
+        foreach (var table in new[] { "source_grant", "cluster_founder", "code_archive", "code_trial", "crash_restart", "node_activity" })
         {
             if (left.Remove(table, out var rows)) released.Rows($"SELECT * FROM {table}").Select(Line).ShouldBe(rows.Select(Line), ignoreOrder: true);
         }
@@ -141,8 +146,10 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
         calls.ShouldAllBe(call => call.Input["_data_quality"]!["missing_topics"]!.AsArray().Count == 0);
         calls.ShouldAllBe(call => call.Input["outputPowerPerGunAvg"]!.AsArray().Count(hour => hour!.AsArray().Any(power => (double)power! > 0)) > 150);
 
-        // Every batch either ends, by its deadline if outcomes were lost with the logs, or had already ended. Then it is retained for late outcomes,
+        // Every batch either ends, after its retention if outcomes were lost with the logs, or had already ended. Then it is retained for late outcomes,
         // until an upload has reported the last of them.
+        var retained = node.Core.Running.SelectMany(shard => shard.Batches.Finished.Keys).ToList();
+        node.Advance(620_000);
         var revised = batches.Where(batch => node.Uploads(batch.Module).Any(upload => (string?)upload["batch_id"] == batch.BatchId));
         var ended = node.Events.Select(happened => happened switch
         {
@@ -150,7 +157,7 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
             BatchTimedOut batch => new BatchKey(batch.Module, batch.BatchId),
             _ => default,
         });
-        batches.Except(ended).Except(revised).Except(node.Core.Running.SelectMany(shard => shard.Batches.Finished.Keys)).ShouldBeEmpty();
+        batches.Except(ended).Except(revised).Except(retained).ShouldBeEmpty();
         node.Core.Phases.ShouldAllBe(shard => shard.Phase == ShardPhase.Running);
         node.Close();
     }
@@ -264,7 +271,7 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
         var isSecond = left["shard"][0].Length > 6;
         if (schema >= Migrations.ChangeLog)
         {
-            // No method returns the columns log_epoch, patch_epoch and supported_schema.
+            // No method returns the columns log_epoch, patch_epoch, call_epoch and supported_schema.
             left["shard"] = left["shard"].ConvertAll(row => row[..7]);
             left["cluster_node"] = left["cluster_node"].ConvertAll(row => row[..21]);
         }
@@ -315,6 +322,7 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
                 Line(id, shard.Epoch.Value - raised, taken.CheckpointNumber, shard.Owner, shard.ReleasedGracefully, taken.ShardState)
                     + (isSecond ? $" | {taken.MinVersion}" : ""));
             tables["entity"].AddRange(taken.Entities.Concat(await store.ReadStationsAsync(shard.Shard, null, null, default))
+                .Concat(await store.ReadEntitiesAsync(shard.Shard, EntityKind.Call, null, default))
                 .Select(entity => Line(id, (int)entity.Kind, entity.Key, entity.State)));
             tables["position"].AddRange(taken.Positions.Select(position => Line(
                 id, position.Partition.Topic, position.Partition.Partition, position.Next, position.LastTimestampMs, position.LastChecksum,
@@ -337,6 +345,8 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
             tables["configuration"].Add(Line(version.Number, version.Text, version.By, version.AppliedMs, version.Comment)
                 + (schema >= 10 ? $" | {Line(version.HasExecutionPlans)}" : ""));
         }
+
+        if (schema >= Migrations.Deployments) await ReadDeploymentsAsync((CheckpointStore)store, tables);
 
         List<SourcePartition> ruled =
             [.. left["rules_from"].Select(row => new SourcePartition((string)row[0], (int)Number(row[2]), (int)Number(row[1]))).Distinct()];

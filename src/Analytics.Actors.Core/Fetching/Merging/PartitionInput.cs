@@ -27,7 +27,7 @@ internal sealed class PartitionInput(
     private ArrivalTimes times = NewTimes(shard, partition);
     private long requestedMs;
     private int headIndex, nextIndex;
-    private bool isBegun, isPausePending;
+    private bool isPausePending;
     private (int Version, bool MayRead) backpressure = (-1, false);
 
     public TopicPartition Partition => partition;
@@ -75,6 +75,8 @@ internal sealed class PartitionInput(
 
     public bool WillGetMore => HasUnfetchedRecords && !IsCutOff(runs.Until);
 
+    private bool IsBegun { get => cursor.Partition.HasWaitingRun; set => cursor.Partition.HasWaitingRun = value; }
+
     private bool HasUnfetchedRecords => Progress.HasRecordsFrom(runs.Until);
 
     private bool CanWaitWithoutRecords => HasMore && !IsStalled && Merge.Patience.CanWait;
@@ -108,16 +110,16 @@ internal sealed class PartitionInput(
     public override void FindHead(long nowMs)
     {
         HasHead = false;
-        while (!isBegun && runs.Count > 0)
+        while (!IsBegun && runs.Count > 0)
         {
             nextIndex = 0;
-            isBegun = shard.Arrivals.Begin(cursor, runs.First.Run, nowMs);
-            if (!isBegun) ReleaseRuns();
+            IsBegun = shard.Arrivals.Begin(cursor, runs.First.Run, nowMs);
+            if (!IsBegun) ReleaseRuns();
             else if (cursor.Index < 0) Finish(nowMs);
         }
 
         Progress.Reach(Position);
-        if ((readAhead is { IsActive: true } && !TryEndReadAhead(readAhead)) || !isBegun) return;
+        if ((readAhead is { IsActive: true } && !TryEndReadAhead(readAhead)) || !IsBegun) return;
         var (run, fetchedMs, loggedMs) = runs.First;
         headIndex = HeadIndex(run.Records, fetchedMs, nowMs);
         ref readonly var record = ref run.Records[headIndex];
@@ -215,14 +217,14 @@ internal sealed class PartitionInput(
     private void Finish(long nowMs)
     {
         shard.Arrivals.Finish(cursor, nowMs);
-        isBegun = isPausePending = false;
+        IsBegun = isPausePending = false;
         changed(this, runs.RemoveFirst());
     }
 
     private void ReleaseRuns()
     {
         runs.Clear();
-        isBegun = false;
+        IsBegun = false;
         changed(this, 0);
     }
 }

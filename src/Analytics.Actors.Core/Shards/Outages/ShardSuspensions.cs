@@ -1,4 +1,3 @@
-using Analytics.Actors.Core.Batches;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
@@ -6,16 +5,15 @@ using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Stations;
-using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Core.Shards.Outages;
 
 /// <summary>
-/// A shard's part in suspensions. It stops and restarts the calls of a module, and holds the deadlines of the batches in all shards until it has caught up
+/// A shard's part in suspensions. It stops and restarts the calls of a module, and counts the module as delayed until the shard has caught up
 /// with the work that an outage has delayed.
 /// </summary>
 internal sealed class ShardSuspensions(
-    ShardSettings settings, ShardOutputs outputs, CallRegister calls, ShardStations stations, BatchRegister batches, DeadlineHolds holds,
+    ShardSettings settings, ShardOutputs outputs, CallRegister calls, ShardStations stations,
     ShardBacklog backlog, PartitionCursors cursors, ShardMessages messages)
 {
     private const long ReviewMs = 1_000;
@@ -26,6 +24,10 @@ internal sealed class ShardSuspensions(
     // The calls that arrive while the shard catches up are late too. They get another round as long as each round is this much smaller.
     private const double RoundShare = 0.9;
 
+    // The last outcomes of a module that has caught up may still be on their way.
+    private const long GraceMs = 5_000;
+
+    private readonly Dictionary<string, long> delayedUntilMs = new(StringComparer.Ordinal);
     private readonly ModuleStandings standings = calls.Modules;
 
     // The modules that are suspended or catching up, and the running calls that may be the first victims of an outage.
@@ -34,21 +36,35 @@ internal sealed class ShardSuspensions(
     private readonly List<FailureEvidence> evidence = [];
 
     // The current round consists of the pending calls with lower trigger ids.
-    private long roundEnd, progressMs, sentMs;
+    private long roundEnd, progressMs;
     private int roundSize, remaining;
-    private long? reviewDueMs;
-    private DeadlineHold? own;
-    private bool mustSend;
 
-    public long? NextDueMs => DueTimes.Earlier(reviewDueMs, holds.DueMs);
+    public long? NextDueMs { get; private set; }
+
+    /// <summary>True if the delayed modules differ from those in the last checkpoint.</summary>
+    public bool IsDirty { get; private set; }
+
+    /// <summary>True if an outage has left records unread, which delays all modules.</summary>
+    public bool HasUnreadRecords { get; private set; }
 
     private bool IsBehind => !stations.IsScanned || backlog.IsNearLimit || Array.Exists(outputs.Clocks.All, static clock => clock.IsLagging)
         || settings.Pipeline.SourceTopics.Any(topic => cursors.HasBacklog(topic.Name));
 
-    /// <summary>Continues the hold of the previous owner.</summary>
+    /// <summary>Returns true if an outage delays the module's outcomes, or has just done so.</summary>
+    public bool Delays(string module, long nowMs) => HasUnreadRecords || standings.Delayed.Contains(module) || nowMs < delayedUntilMs.GetValueOrDefault(module);
+
+    public void Restore(IEnumerable<DelayedModules> stored) => recovering.UnionWith(
+        stored.Where(entry => entry.Shard == outputs.Shard.Value && !entry.IsEnding).SelectMany(entry => entry.Modules).Where(name => Find(name) is not null));
+
+    public IEnumerable<DelayedModules> Save()
+    {
+        IsDirty = false;
+        return standings.Delayed.Count == 0 ? [] : [new DelayedModules { Shard = outputs.Shard.Value, Modules = { standings.Delayed } }];
+    }
+
+    /// <summary>Continues to catch up where the previous owner has stopped.</summary>
     public void Start(long nowMs)
     {
-        recovering.UnionWith(holds.ModulesOf(outputs.Shard.Value).Except([DeadlineHolds.AllModules]));
         if (recovering.Count == 0) return;
         BeginRound(nowMs);
         Review(nowMs);
@@ -72,7 +88,7 @@ internal sealed class ShardSuspensions(
         }
     }
 
-    /// <summary>Holds the deadlines for a call that returns to its queue, and for the calls behind it.</summary>
+    /// <summary>Counts the module of a call that returns to its queue as delayed.</summary>
     public void Deferred(CallId call, long nowMs)
     {
         if (calls.FindRunning(call) is var (_, trigger)) Delay(trigger.Module, nowMs);
@@ -98,33 +114,21 @@ internal sealed class ShardSuspensions(
 
     public void Share(FailureEvidence counted) => evidence.Add(counted);
 
-    public void Receive(ShardMessage message, long nowMs)
+    public void TakeMessages(List<NodeEffect> effects)
     {
-        if (message.StoreId != settings.StoreId) return;
-        // The sender may just have been taken over.
-        mustSend |= message.Asks && reviewDueMs is not null;
-        if (message.Hold is { } hold) holds.Set(hold, nowMs);
-    }
-
-    public void TakeMessages(long nowMs, List<NodeEffect> effects)
-    {
-        foreach (var counted in evidence) SendToAll(null, counted, effects);
+        foreach (var counted in evidence) SendToAll(counted, effects);
         evidence.Clear();
-        if (!mustSend) return;
-        (mustSend, sentMs) = (false, nowMs);
-        SendToAll(own, null, effects);
     }
 
     public void TimePassed(long nowMs)
     {
-        if (reviewDueMs <= nowMs) Review(nowMs);
-        if (holds.Expire(nowMs)) batches.HoldsExpired();
+        if (NextDueMs <= nowMs) Review(nowMs);
     }
 
     public void ClockSetBack(long byMs)
     {
-        (reviewDueMs, progressMs, sentMs) = (reviewDueMs - byMs, progressMs - byMs, sentMs - byMs);
-        holds.ClockSetBack(byMs);
+        (NextDueMs, progressMs) = (NextDueMs - byMs, progressMs - byMs);
+        foreach (var module in delayedUntilMs.Keys) delayedUntilMs[module] -= byMs;
     }
 
     private void Delay(string module, long nowMs)
@@ -142,12 +146,13 @@ internal sealed class ShardSuspensions(
         if (standings.Suspended.Count > 0 || (isBehind && calls.NextTriggerId > roundEnd)) BeginRound(nowMs);
         else if (recovering.Count > 0 && ((HasCaughtUp(nowMs) && !isBehind) || IsStalled(nowMs))) recovering.Clear();
 
+        List<string> before = [.. standings.Delayed];
+        foreach (var module in HasUnreadRecords ? [.. settings.Pipeline.Modules.Keys] : before) delayedUntilMs[module] = nowMs + GraceMs;
         standings.Delayed.Clear();
         foreach (var module in recovering.Concat(doubted.Values)) AddWithDependents(module);
-        own = new DeadlineHold { Shard = outputs.Shard.Value, Modules = { standings.Delayed } };
-        if (isBehind && recovering.Count > 0) own.Modules.Add(DeadlineHolds.AllModules);
-        mustSend |= holds.Set(own, nowMs) || nowMs - sentMs >= DeadlineHolds.RenewMs;
-        reviewDueMs = own.Modules.Count == 0 ? null : nowMs + ReviewMs;
+        HasUnreadRecords = isBehind && recovering.Count > 0;
+        IsDirty |= !standings.Delayed.SetEquals(before);
+        NextDueMs = standings.Delayed.Count == 0 ? null : nowMs + ReviewMs;
     }
 
     private bool HasCaughtUp(long nowMs)
@@ -177,13 +182,13 @@ internal sealed class ShardSuspensions(
 
     private ModuleConfiguration? Find(string name) => settings.Pipeline.Callables.FirstOrDefault(module => module.Name == name);
 
-    private void SendToAll(DeadlineHold? hold, FailureEvidence? counted, List<NodeEffect> effects)
+    private void SendToAll(FailureEvidence counted, List<NodeEffect> effects)
     {
         for (var to = 0; to < settings.ShardCount; to++)
         {
             if (to == outputs.Shard.Value) continue;
             var message = messages.NewMessage(to);
-            (message.Hold, message.Evidence) = (hold, counted);
+            message.Evidence = counted;
             effects.Add(new SendMessage(message));
         }
     }

@@ -69,6 +69,10 @@ internal sealed class ModulePool : IDisposable
             .Select(call => (call.Call.Module.Name, call.Call.Input.Station, call.Elapsed(time).TotalSeconds)),
     ];
 
+    /// <summary>The calls whose code is running within its timeout, each with its time so far. A vectorized call has the time of its group.</summary>
+    public IEnumerable<(ModuleCall Call, TimeSpan Elapsed)> Running =>
+        Executors().SelectMany(executor => executor.Running).Where(call => !call.IsTimedOut).Select(call => (call.Call, call.Elapsed(time)));
+
     /// <summary>The number of running and queued calls per module.</summary>
     public IReadOnlyDictionary<string, (int Running, int Waiting)> Load
     {

@@ -2,6 +2,7 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Shards.Outages;
+using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Core.Suspensions;
 using Analytics.Actors.Node.Workers;
 
@@ -59,6 +60,7 @@ internal sealed class SupervisedPool : ISupervisorHost, IDisposable
         {
             for (var index = 0; index < calls.Count; index++)
                 if (supervisor.Admit(calls[index])) calls[admitted++] = calls[index];
+            WakeAt(NowMs + CallTimes.ReportMs);
         }
 
         calls.RemoveRange(admitted, calls.Count - admitted);
@@ -153,10 +155,13 @@ internal sealed class SupervisedPool : ISupervisorHost, IDisposable
         {
             timerDueMs = long.MaxValue;
             supervisor.TimePassed(NowMs);
+            if (supervisor.HasCalls) WakeAt(NowMs + CallTimes.ReportMs);
             (due, poolWork) = (poolWork, []);
         }
 
         foreach (var work in due) work();
+        foreach (var (call, elapsed) in Pool.Running)
+            if (call.Id != default && elapsed.TotalMilliseconds >= CallTimes.ReportMs) post(new CallRunning(call.Id, (long)elapsed.TotalMilliseconds));
     }
 
     private void OnReport(ModuleCall call, CallReport callReport)

@@ -283,7 +283,6 @@ internal sealed class SourceOpener : IAsyncDisposable
                 observer.PartitionStopped(misfit, GapMessages.PartitionMismatch(misfit.Topic, settings.ShardCount, partitions.GetValueOrDefault(misfit.Topic)));
             var rows = (await store.UpdateSourcesAsync([], stopping.Token).ConfigureAwait(false)).ToDictionary(row => row.Partition);
             stored = await store.ReadPositionsAsync(stopping.Token).ConfigureAwait(false);
-            shards.Post(new PositionsSeen(stored));
             embeddedId = await lookup.IsEmbeddedAsync().ConfigureAwait(false) ? await lookup.ClusterIdAsync().ConfigureAwait(false) ?? embeddedId : null;
             foreach (var partition in wanted.Where(partition => !openings.TryGetValue(partition, out var opened)
                 || (rows.TryGetValue(partition, out var row) && (opened.Incarnation < row.Incarnation || row.TopicId != (embeddedId ?? row.TopicId)))))

@@ -170,6 +170,7 @@ internal sealed class ShardRouter
         MessageArrived arrived => new ShardId(arrived.Message.To),
         OutputsSent sent => sent.Shard,
         CallReleased released => released.Call.Shard,
+        CallRunning running => running.Call.Shard,
         CallDoubted doubted => doubted.Call.Shard,
         EvidenceCounted counted => counted.Shard,
         OutputRefused refused => refused.Shard,

@@ -124,7 +124,7 @@ public class BatchTests
     [Fact]
     public void The_deadline_survives_a_restart()
     {
-        var node = new CoreNode(OneModule()).Hold("m");
+        var node = new CoreNode(OneModule(Deadline)).Hold("m");
         node.Produce(Meters, Values(1, "S1", "S2"));
         node.Advance(3_000);
         node.Restart();
@@ -247,28 +247,6 @@ public class BatchTests
         node.DeadLetters.ShouldBeEmpty();
     }
 
-    [Fact]
-    public void A_deadline_waits_for_a_lagging_shard_as_long_as_that_shard_makes_progress()
-    {
-        var node = new CoreNode(OneModule("\"batch\": { \"kind\": \"record\", \"deadline\": \"5s\" }"), new CoreNodeOptions { Shards = 2 })
-            .Module("m", call => call.Station == "S1" ? null : Result("""{"x":1}"""));
-        for (var number = 0; number < 9; number++) node.Produce(Meters, "[]");
-        node.Produce(Meters, Values(1, "S1", "S2", "S3", "S4"));
-        ShardPosition At(long next) => new(new ShardId(Murmur2.Partition("S1", 2)), new PartitionPosition(new TopicPartition(Meters, 0), next, -1, 0));
-        for (var next = 3; next < 9; next++)
-        {
-            node.ReportPositions(At(next));
-            node.Advance(8_000);
-            node.Uploads("m").ShouldBeEmpty();
-            node.Events.OfType<BatchTimedOut>().ShouldBeEmpty();
-        }
-
-        node.ReportPositions(At(8));
-        node.Advance(4_000);
-        node.Events.OfType<BatchTimedOut>().ShouldHaveSingleItem();
-        node.Upload("m")["missing"]!.AsArray().Select(station => (string)station!).ShouldBe(["S1"]);
-    }
-
     [Theory]
     [InlineData("record")]
     [InlineData("window")]
@@ -316,7 +294,7 @@ public class BatchTests
     [Fact]
     public void A_single_station_batch_that_timed_out_does_not_end_again_after_a_takeover()
     {
-        var node = new CoreNode(OneModule()).Hold("m");
+        var node = new CoreNode(OneModule(Deadline)).Hold("m");
         node.Produce(Meters, Values(1, "S1"));
         node.Advance(600_000);
         node.Restart();

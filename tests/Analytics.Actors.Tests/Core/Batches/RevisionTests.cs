@@ -224,7 +224,7 @@ public class RevisionTests
     [Fact]
     public void A_batch_larger_than_the_limit_is_kept_while_it_is_the_newest()
     {
-        var node = new CoreNode(OneModule(), new CoreNodeOptions { Adjust = settings => settings with { RetainedStationsMax = 1 } }).Hold("m");
+        var node = new CoreNode(OneModule(Deadline), new CoreNodeOptions { Adjust = settings => settings with { RetainedStationsMax = 1 } }).Hold("m");
         node.Produce(Meters, Values(1, "S1", "S2", "S3"));
         node.Advance(5_000);
         node.Complete("m", "S1", Result("{}"));
@@ -271,7 +271,7 @@ public class RevisionTests
     [Fact]
     public void The_deadline_of_a_dependent_module_follows_the_deadline_of_its_dependency()
     {
-        const string modules = """ "first": { "topics": ["METERS"] }, "second": { "topics": [], "dependsOn": ["first"] } """;
+        const string modules = $$""" "first": { "topics": ["METERS"], {{Deadline}} }, "second": { "topics": [], "dependsOn": ["first"], {{Deadline}} } """;
         var node = new CoreNode(With(modules)).Hold("first");
         node.Produce(Meters, Values(1, "S1", "S2", "S3"));
         node.Complete("first", "S1", Result("{}"));

@@ -168,7 +168,7 @@ public class PipelineOptionTests
             "batch": { "deadline": "9s", "completeAt": 0.5, "retention": "1h" }, "output": "results", "uploadFormat": "legacy"
             """);
         (module.Coalesce, module.CallTimeoutMs, module.Retries, module.RetryDelayMs, module.Pool).ShouldBe((CoalescePolicy.Latest, 500, 0, 1_000, "python"));
-        module.Batch.ShouldBe(new BatchConfiguration { Kind = BatchKind.Record, DeadlineMs = 9_000, CompleteAt = 0.5, RetentionMs = 3_600_000 });
+        module.Batch.ShouldBe(new BatchConfiguration { Kind = BatchKind.Record, DeadlineMs = 9_000, HasDeadline = true, CompleteAt = 0.5, RetentionMs = 3_600_000 });
         (module.OutputTopic, module.UploadFormat).ShouldBe(("results", UploadFormat.Legacy));
     }
 

@@ -6,7 +6,6 @@ using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Positions;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Routing;
@@ -110,7 +109,7 @@ public class FormatTests
                 Entities = [new EntityState(EntityKind.Batch, Text("batch-key"), Bytes("batch-state"))],
                 Positions = [], DedupOffsets = [], Outbox = [],
             },
-            new StoredPositions(), new TurnBudget(null, 1), NowMs);
+            new TurnBudget(null, 1), NowMs);
         var station1 = new EntityState(EntityKind.Station, "S1", Bytes("station-state"));
         var window1 = new EntityState(EntityKind.Window, Text("window-key"), Bytes("window-entries"));
         var page = Load<LoadPage>(shard);

@@ -53,7 +53,7 @@ public class RecoveryTimingTests
     [InlineData(true)]
     public void Retries_and_deadlines_are_not_delayed_by_a_clock_that_is_set_back(bool restarts)
     {
-        var node = new CoreNode(OneModule()).Module("m", call => call.Station == "SLOW" ? null : call.Call.Id.Attempt == 1 ? CoreNode.Error("once") : CoreNode.Result("{}"));
+        var node = new CoreNode(OneModule(Deadline)).Module("m", call => call.Station == "SLOW" ? null : call.Call.Id.Attempt == 1 ? CoreNode.Error("once") : CoreNode.Result("{}"));
         node.Produce(Meters, Values(1, "A", "SLOW"));
         SetBack(node, restarts);
         node.Advance(6_000);

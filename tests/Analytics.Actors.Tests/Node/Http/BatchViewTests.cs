@@ -11,7 +11,7 @@ public class BatchViewTests
     [Fact]
     public void Open_batches_come_first_and_ended_batches_are_kept_while_outcomes_are_pending()
     {
-        var node = new CoreNode(OneModule()).Hold("m");
+        var node = new CoreNode(OneModule(Deadline)).Hold("m");
         node.Produce(Meters, Values(1, "S1", "S2", "S3"));
         node.Complete("m", "S2", Result("{}"));
         node.Advance(5_000);

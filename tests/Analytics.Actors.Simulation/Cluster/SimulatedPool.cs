@@ -1,14 +1,15 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Core.Suspensions;
 
 namespace Analytics.Actors.Simulation;
 
-/// <summary>The module pool of one process in the outage workload. It hosts a production <see cref="ModuleSupervisor"/>, and has a few workers per module.</summary>
+/// <summary>The module pool of one process. It hosts a production <see cref="ModuleSupervisor"/>, and has a few workers per module.</summary>
 internal sealed class SimulatedPool : ISupervisorHost
 {
     private readonly SimulatedProcess process;
-    private readonly OutageRun run;
+    private readonly IPooledModules run;
     private readonly OrderedChannel messages;
     private readonly int workers;
     private readonly List<ModuleCall> queued = [];
@@ -18,11 +19,11 @@ internal sealed class SimulatedPool : ISupervisorHost
     private readonly Dictionary<string, (long SinceMs, bool HasFailed, bool HasWorked)> codes = [];
     private long wakeMs = long.MaxValue;
 
-    public SimulatedPool(SimulatedProcess process, OutageRun run)
+    public SimulatedPool(SimulatedProcess process, IPooledModules run)
     {
         (this.process, this.run) = (process, run);
         messages = new OrderedChannel(World);
-        workers = World.Random.GetItems([2, 4, 100], 1)[0];
+        workers = World.Random.GetItems(run.PoolSizes, 1)[0];
         Supervisor = new ModuleSupervisor(process.Name, this);
     }
 
@@ -114,15 +115,21 @@ internal sealed class SimulatedPool : ISupervisorHost
         World.Log(() => $"{process.Name} shard {call.Id.Shard}: {call.Module.Name} of {call.Input.Station} is {(call.IsProbe ? "probed" : "called")}, "
             + $"record {call.RecordMs - World.StartMs}, attempt {call.Id.Attempt}: {outcome.Kind} {outcome.Reason}");
         var isTimeout = outcome.Kind == CallOutcomeKind.Timeout;
-        var takesMs = isTimeout ? OutageWorkload.CallTimeoutMs : World.Between(1, 20);
+        var takesMs = isTimeout ? call.Module.CallTimeoutMs : run.DurationOf(call, outcome);
         var startedMs = World.NowMs;
+        for (var elapsedMs = CallTimes.ReportMs; elapsedMs < takesMs && !call.IsProbe; elapsedMs += CallTimes.ReportMs)
+        {
+            var report = new CallRunning(call.Id, elapsedMs);
+            World.After(elapsedMs, () => process.Handle(report));
+        }
+
         World.After(takesMs, () => process.Post(() =>
         {
             run.Observe(process, call, outcome);
             if (!isTimeout) Vacate(call);
             if (codes.GetValueOrDefault(call.Module.Name) is var code && startedMs >= code.SinceMs)
                 codes[call.Module.Name] = outcome.IsSuccess ? code with { HasWorked = true } : code with { HasFailed = true };
-            Supervisor.Returned(call, outcome with { DurationMs = takesMs }, !isTimeout, World.NowMs);
+            Supervisor.Returned(call, outcome with { DurationMs = takesMs / run.GroupSize }, !isTimeout, World.NowMs);
             CheckVerdict(call.Module.Name);
             // A pool replaces a worker that does not stop.
             if (isTimeout) World.After(stopsAfterMs ?? 100, () => process.Post(() => Stop(call, isReleased: stopsAfterMs is not null)));
