@@ -5,6 +5,12 @@ namespace Analytics.Actors.Core.Modules;
 /// <summary>Identifies one attempt at a module call. The outcome of the attempt carries the same id.</summary>
 internal readonly record struct CallId(ShardId Shard, Epoch Epoch, long Trigger, int Attempt);
 
+/// <summary>The place of a call in a <see cref="CallQueue{T}"/>. It is the same in all shards for the calls of one record.</summary>
+/// <param name="Topic">The topic of the call's batch; null if it has none.</param>
+/// <param name="IsHistory">True if the record was too old to be live traffic.</param>
+/// <param name="Place">Orders the records that have the same time.</param>
+internal readonly record struct CallOrder(string? Topic, bool IsHistory, long TimeMs, int Place);
+
 /// <summary>A module call that the host must run in the module's pool.</summary>
 internal sealed record ModuleCall(CallId Id, ModuleConfiguration Module, ModuleInput Input)
 {
@@ -13,6 +19,8 @@ internal sealed record ModuleCall(CallId Id, ModuleConfiguration Module, ModuleI
 
     /// <summary>The timestamp of the record that triggered the call, or the time of its timer or batch, in ms.</summary>
     public long RecordMs { get; init; }
+
+    public CallOrder Order { get; init; }
 
     /// <summary>True if the station's previous call succeeded, so that a failure is evidence of an outage.</summary>
     public bool HasWorked { get; init; }

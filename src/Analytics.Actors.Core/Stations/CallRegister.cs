@@ -2,6 +2,7 @@ using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 
 namespace Analytics.Actors.Core.Stations;
@@ -194,6 +195,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
     {
         TraceParents = trigger.Traces.All,
         RecordMs = trigger.RecordMs > 0 ? trigger.RecordMs : trigger.Batches is [.., { RecordMs: > 0 } last] ? last.RecordMs : input.TimeMs,
+        Order = OrderOf(trigger),
         HasWorked = owner.HasWorked(module.Name),
         IsRepeat = trigger.IsRepeat,
         IsIsolated = MayRunIsolated(trigger),
@@ -282,6 +284,17 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
         }
 
         if (isScanned && ++committed == writeAheadCheckpoints) firstTrusted = NextTriggerId;
+    }
+
+    private static CallOrder OrderOf(Trigger trigger)
+    {
+        // A coalesced call is as urgent as its oldest batch.
+        var batch = trigger.Batches.Count > 0 ? trigger.Batches[0] : default;
+        var recordMs = batch.RecordMs > 0 ? batch.RecordMs : trigger.RecordMs;
+        var readMs = trigger.Captured?.NodeTimeMs ?? recordMs;
+        // A producer with a fast clock must not wait behind all others.
+        var timeMs = recordMs > 0 && RecordAge.IsLive(readMs, recordMs) ? recordMs : readMs;
+        return new CallOrder(batch.Source.Topic, RecordAge.IsHistory(timeMs, readMs), timeMs, unchecked((int)(batch.Offset << 10) + batch.Source.Partition));
     }
 
     private RunningCalls RunningOf(ModuleConfiguration module)

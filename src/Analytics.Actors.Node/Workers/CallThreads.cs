@@ -28,7 +28,7 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
     private readonly TimeProvider time;
     private readonly ITimer timer;
     private readonly object gate = new();
-    private readonly List<(string Module, Queue<(ModuleCall Call, Action<ModuleCall, CallReport> OnReport)> Calls, GroupQueue Groups)> queues = [];
+    private readonly List<(string Module, CallQueue<ScheduledCall> Calls, GroupQueue Groups)> queues = [];
     private readonly Dictionary<ScheduledCall, CancellationTokenSource> running = [];
     private readonly HashSet<ScheduledCall> blocked = [];
     private int next;
@@ -86,7 +86,7 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
                     continue;
                 }
 
-                calls.Enqueue((call, onReport));
+                calls.Add(new ScheduledCall(call, onReport));
                 waiting++;
                 Wake();
             }
@@ -103,7 +103,7 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
             foreach (var (_, calls, groups) in queues)
             {
                 groups.Drop(unwanted);
-                RemoveQueued(calls, unwanted, reports: false);
+                RemoveQueued(calls, unwanted);
             }
 
             foreach (var (call, cancellation) in running)
@@ -122,7 +122,7 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
             foreach (var (_, calls, groups) in queues)
             {
                 groups.Withdraw(matches);
-                RemoveQueued(calls, matches, reports: true);
+                foreach (var call in RemoveQueued(calls, matches)) call.End(CallOutcome.Deferred, TimeSpan.Zero);
             }
 
             WakeForGroups();
@@ -141,7 +141,7 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
         Drop(_ => true);
     }
 
-    private (Queue<(ModuleCall Call, Action<ModuleCall, CallReport> OnReport)> Calls, GroupQueue Groups) QueueOf(string module)
+    private (CallQueue<ScheduledCall> Calls, GroupQueue Groups) QueueOf(string module)
     {
         foreach (var queue in queues)
             if (queue.Module == module) return (queue.Calls, queue.Groups);
@@ -149,20 +149,11 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
         return (queues[^1].Calls, queues[^1].Groups);
     }
 
-    private void RemoveQueued(Queue<(ModuleCall Call, Action<ModuleCall, CallReport> OnReport)> calls, Predicate<ModuleCall> matches, bool reports)
+    private List<ScheduledCall> RemoveQueued(CallQueue<ScheduledCall> calls, Predicate<ModuleCall> matches)
     {
-        for (var count = calls.Count; count > 0; count--)
-        {
-            var (call, onReport) = calls.Dequeue();
-            if (!matches(call))
-            {
-                calls.Enqueue((call, onReport));
-                continue;
-            }
-
-            waiting--;
-            if (reports) onReport(call, new CallReport(CallOutcome.Deferred, TimeSpan.Zero, IsReleased: true));
-        }
+        var removed = calls.RemoveAll(call => matches(call.Call));
+        waiting -= removed.Count;
+        return removed;
     }
 
     // Cancels on another thread, because the module's callbacks may block or throw. The source is never disposed: it has no timer, and the
@@ -360,8 +351,7 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
             }
 
             waiting--;
-            var (call, onReport) = calls.Dequeue();
-            return new ScheduledCall(call, onReport);
+            return calls.Take();
         }
 
         return null;

@@ -28,7 +28,7 @@ internal sealed class GroupQueue
     // Steps of this size visit all regions of a group evenly. Failing stations are often neighbors.
     private const double GoldenRatio = 0.618_033_988_75;
 
-    private readonly LinkedList<ScheduledCall> waiting = new();
+    private readonly CallQueue<ScheduledCall> waiting = new();
     private readonly LinkedList<CallGroup> parts = new();
     private readonly List<List<ScheduledCall>> held = [];
     private readonly HashSet<string> separated = new(StringComparer.Ordinal);
@@ -41,13 +41,13 @@ internal sealed class GroupQueue
     public bool IsModuleFailing { get; private set; }
 
     /// <summary>An estimate of the number of groups that could start now. It is zero only if no call can start.</summary>
-    public int ReadyGroups => parts.Count + (waiting.First is { } first ? ((waiting.Count - 1) / SizeFor(first.Value)) + 1 : 0);
+    public int ReadyGroups => parts.Count + (waiting.Peek() is { } first ? ((waiting.Count - 1) / SizeFor(first)) + 1 : 0);
 
     /// <summary>The calls that are not running.</summary>
     public IEnumerable<ScheduledCall> Waiting =>
-        waiting.Concat(parts.SelectMany(part => part.Calls)).Concat(held.SelectMany(calls => calls));
+        waiting.All.Concat(parts.SelectMany(part => part.Calls)).Concat(held.SelectMany(calls => calls));
 
-    public void Add(ModuleCall call, Action<ModuleCall, CallReport> onReport) => waiting.AddLast(new ScheduledCall(call, onReport));
+    public void Add(ModuleCall call, Action<ModuleCall, CallReport> onReport) => waiting.Add(new ScheduledCall(call, onReport));
 
     /// <summary>
     /// Returns the next group to run, or null if there is none. New calls and parts alternate, so that neither can starve the other.
@@ -61,13 +61,7 @@ internal sealed class GroupQueue
     /// <summary>Removes the waiting calls that are not wanted.</summary>
     public void Drop(Predicate<ModuleCall> unwanted)
     {
-        for (var node = waiting.First; node is not null;)
-        {
-            var next = node.Next;
-            if (unwanted(node.Value.Call)) waiting.Remove(node);
-            node = next;
-        }
-
+        waiting.RemoveAll(call => unwanted(call.Call));
         foreach (var calls in parts.Select(part => part.Calls).Concat(held)) calls.RemoveAll(call => unwanted(call.Call));
     }
 
@@ -82,7 +76,7 @@ internal sealed class GroupQueue
     public void FailAll(in CallOutcome outcome)
     {
         foreach (var call in Waiting) call.End(outcome, TimeSpan.Zero);
-        waiting.Clear();
+        waiting.RemoveAll(_ => true);
         parts.Clear();
         held.ForEach(calls => calls.Clear());
         held.Clear();
@@ -162,24 +156,20 @@ internal sealed class GroupQueue
 
     private CallGroup? TakeNew()
     {
-        if (waiting.First is not { } node) return null;
-        var size = Math.Min(SizeFor(node.Value), waiting.Count);
+        if (waiting.Peek() is not { } first) return null;
+        var size = Math.Min(SizeFor(first), waiting.Count);
         var calls = new List<ScheduledCall>(size);
         var stations = new HashSet<string>(size, StringComparer.Ordinal);
-        while (node is not null && calls.Count < size)
+        List<ScheduledCall>? repeated = null;
+        while (calls.Count < size && waiting.Take() is { } call)
         {
-            var next = node.Next;
-            var station = node.Value.Call.Input.Station;
-            if (stations.Add(station))
-            {
-                waiting.Remove(node);
-                if (separated.Contains(station)) parts.AddLast(new CallGroup(this, [node.Value]) { IsSeparated = true });
-                else calls.Add(node.Value);
-            }
-
-            node = next;
+            var station = call.Call.Input.Station;
+            if (!stations.Add(station)) (repeated ??= []).Add(call);
+            else if (separated.Contains(station)) parts.AddLast(new CallGroup(this, [call]) { IsSeparated = true });
+            else calls.Add(call);
         }
 
+        repeated?.ForEach(waiting.Add);
         return calls.Count > 0 ? new CallGroup(this, calls) : null;
     }
 

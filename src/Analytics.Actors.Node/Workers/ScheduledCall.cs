@@ -16,7 +16,7 @@ internal readonly record struct CallReport(CallOutcome? Outcome, TimeSpan Took, 
 /// </summary>
 /// <remarks>The executor's lock guards this object and is held while a timeout is reported, so the report that the code has returned never comes
 /// first.</remarks>
-internal class ScheduledCall(ModuleCall moduleCall, Action<ModuleCall, CallReport> onReport, CallGroup? group = null)
+internal class ScheduledCall(ModuleCall moduleCall, Action<ModuleCall, CallReport> onReport, CallGroup? group = null) : IQueuedCall
 {
     // 0 while it waits.
     private long begunAt;
@@ -30,6 +30,8 @@ internal class ScheduledCall(ModuleCall moduleCall, Action<ModuleCall, CallRepor
 
     /// <summary>The calls that status and metrics count for this call. A group that has timed out counts once, because its calls may run elsewhere.</summary>
     public IEnumerable<ScheduledCall> Counted => Group is null || IsTimedOut ? [this] : Group.Calls;
+
+    public long Arrival { get; set; }
 
     /// <summary>The code that runs the call on a thread.</summary>
     public IModule? Code { get; set; }

@@ -53,7 +53,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
 
     // Also held while calls are reported, so that a call's second report cannot overtake the first.
     private readonly Lock gate = new();
-    private readonly LinkedList<WorkerCall> waiting = new();
+    private readonly CallQueue<WorkerCall> waiting = new();
     private readonly Queue<WorkerCall> suspects = new();
     private readonly List<Slot> slots = [];
 
@@ -147,7 +147,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
             lock (gate)
             {
                 var ahead = slots.SelectMany(slot => slot.Calls.Skip(limits.Threads));
-                var calls = waiting.Concat(suspects).Concat(ahead).SelectMany(call => call.Counted).Concat(groups?.Waiting ?? []);
+                var calls = waiting.All.Concat(suspects).Concat(ahead).SelectMany(call => call.Counted).Concat(groups?.Waiting ?? []);
                 return [.. calls.CountBy(call => call.Call.Module.Name)];
             }
         }
@@ -174,7 +174,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
             foreach (var call in ready)
             {
                 isProbed |= call.IsProbe && slots.Count == 0;
-                if (groups is null) waiting.AddLast(new WorkerCall(call, onReport));
+                if (groups is null) waiting.Add(new WorkerCall(call, onReport));
                 else groups.Add(call, onReport);
             }
 
@@ -187,7 +187,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         lock (gate)
         {
             groups?.Drop(unwanted);
-            RemoveWaiting(call => Discards(call, unwanted));
+            waiting.RemoveAll(call => Discards(call, unwanted));
             for (var count = suspects.Count; count > 0; count--)
             {
                 var call = suspects.Dequeue();
@@ -208,7 +208,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         lock (gate)
         {
             groups?.Withdraw(matches);
-            foreach (var call in RemoveWaiting(call => call.Group is null && matches(call.Call))) call.End(CallOutcome.Deferred, TimeSpan.Zero);
+            foreach (var call in waiting.RemoveAll(call => call.Group is null && matches(call.Call))) call.End(CallOutcome.Deferred, TimeSpan.Zero);
         }
     }
 
@@ -227,7 +227,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         lock (gate)
         {
             isClosed = true;
-            waiting.Clear();
+            waiting.RemoveAll(_ => true);
             suspects.Clear();
             groups?.Drop(_ => true);
             foreach (var slot in slots)
@@ -253,7 +253,6 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         lock (gate)
         {
             if (Find(worker) is not { } slot) return TimeSpan.Zero;
-            var returned = waiting.First;
             foreach (var message in messages)
             {
                 switch (message.Kind)
@@ -276,11 +275,9 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
                         log.Forked(worker.ProcessId);
                         break;
                     case WorkerReply.Returned:
-                        // Returned calls are queued ahead of later calls, in the order in which they were sent.
                         if (Take(slot, message.Number) is not { } call) break;
                         call.Requeue();
-                        if (returned is null) waiting.AddLast(call);
-                        else waiting.AddBefore(returned, call);
+                        waiting.Add(call);
                         break;
                     default:
                         Complete(slot, message);
@@ -307,10 +304,10 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
             var isExpected = running.Exists(call => call.Group is { IsIsolating: true });
             var repeated = running.Where(call => !IsSettled(slot, call, how, end)).ToList();
             repeated.AddRange(slot.Calls.Skip(running.Count));
-            for (var index = repeated.Count - 1; index >= 0; index--)
+            foreach (var call in repeated)
             {
-                repeated[index].Requeue();
-                waiting.AddFirst(repeated[index]);
+                call.Requeue();
+                waiting.Add(call);
             }
 
             if (!isClosed) HandleExit(slot, running.Sum(call => call.Group?.Calls.Count ?? 1), how, isExpected);
@@ -440,11 +437,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
             }
 
             if (free is null) break;
-            if (waiting.First is { } next)
-            {
-                waiting.RemoveFirst();
-                Send(free, next.Value);
-            }
+            if (waiting.Take() is { } next) Send(free, next);
             // A group is formed as late as possible, so that it takes every call that has become ready.
             else if (groups!.Take() is { } group) Send(free, new WorkerCall(group.Calls[0].Call, group.OnFailure, group));
         }
@@ -503,29 +496,10 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         else if (slots.Count == 0 || suspects.Count > 0 || Since(behindSince ??= time.GetTimestamp()) >= GrowAfter) Begin();
     }
 
-    private List<WorkerCall> RemoveWaiting(Predicate<WorkerCall> matches)
-    {
-        List<WorkerCall> removed = [];
-        for (var node = waiting.First; node is not null;)
-        {
-            var next = node.Next;
-            if (matches(node.Value))
-            {
-                waiting.Remove(node);
-                removed.Add(node.Value);
-            }
-
-            node = next;
-        }
-
-        return removed;
-    }
-
     private void EndQueued(in CallOutcome outcome)
     {
-        foreach (var call in suspects.Concat(waiting)) call.End(outcome, TimeSpan.Zero);
+        foreach (var call in suspects.Concat(waiting.RemoveAll(_ => true))) call.End(outcome, TimeSpan.Zero);
         suspects.Clear();
-        waiting.Clear();
         groups?.FailAll(outcome);
     }
 

@@ -12,12 +12,17 @@ internal sealed class SimulatedPool : ISupervisorHost
     private readonly IPooledModules run;
     private readonly OrderedChannel messages;
     private readonly int workers;
-    private readonly List<ModuleCall> queued = [];
+    private readonly Dictionary<string, CallQueue<Queued>> queues = [];
     private readonly List<ModuleCall> running = [];
 
     // The time of each module's last reload, and whether a call that started afterwards has failed or succeeded.
     private readonly Dictionary<string, (long SinceMs, bool HasFailed, bool HasWorked)> codes = [];
     private long wakeMs = long.MaxValue;
+
+    private sealed record Queued(ModuleCall Call) : IQueuedCall
+    {
+        public long Arrival { get; set; }
+    }
 
     public SimulatedPool(SimulatedProcess process, IPooledModules run)
     {
@@ -41,7 +46,7 @@ internal sealed class SimulatedPool : ISupervisorHost
     public void Abandon(AbandonShard abandon)
     {
         Supervisor.Abandon(abandon.Shard, abandon.Epoch, World.NowMs);
-        queued.RemoveAll(call => call.Id.Shard == abandon.Shard && call.Id.Epoch == abandon.Epoch);
+        RemoveQueued(call => call.Id.Shard == abandon.Shard && call.Id.Epoch == abandon.Epoch);
     }
 
     /// <summary>Starts new workers. The running calls keep the previous code, and the queued calls return to their shards.</summary>
@@ -64,7 +69,7 @@ internal sealed class SimulatedPool : ISupervisorHost
 
     public void Withdraw(string module) => process.PostSoon(() => EndQueued(call => call.Module.Name == module && !call.IsProbe));
 
-    public void Cancel(IReadOnlySet<ModuleCall> calls) => queued.RemoveAll(calls.Contains);
+    public void Cancel(IReadOnlySet<ModuleCall> calls) => RemoveQueued(calls.Contains);
 
     public void WakeAt(long dueMs)
     {
@@ -86,25 +91,28 @@ internal sealed class SimulatedPool : ISupervisorHost
 
     private void Enqueue(ModuleCall call)
     {
-        queued.Add(call);
+        queues.TryAdd(call.Module.Name, new());
+        queues[call.Module.Name].Add(new Queued(call));
         Dispatch();
     }
 
     private void EndQueued(Predicate<ModuleCall> matches)
     {
-        var ended = queued.FindAll(matches);
-        queued.RemoveAll(matches);
-        foreach (var call in ended) Supervisor.Returned(call, CallOutcome.Deferred, true, World.NowMs);
+        foreach (var call in RemoveQueued(matches)) Supervisor.Returned(call, CallOutcome.Deferred, true, World.NowMs);
     }
+
+    private List<ModuleCall> RemoveQueued(Predicate<ModuleCall> matches) =>
+        [.. queues.Values.SelectMany(queue => queue.RemoveAll(queued => matches(queued.Call))).Select(queued => queued.Call)];
 
     private void Dispatch()
     {
-        while (queued.FindIndex(call => running.Count(other => other.Module.Name == call.Module.Name) < workers) is >= 0 and var index)
+        foreach (var (module, queue) in queues)
         {
-            var call = queued[index];
-            queued.RemoveAt(index);
-            running.Add(call);
-            Start(call);
+            while (running.Count(other => other.Module.Name == module) < workers && queue.Take() is { Call: var call })
+            {
+                running.Add(call);
+                Start(call);
+            }
         }
     }
 
