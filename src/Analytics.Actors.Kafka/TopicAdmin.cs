@@ -140,9 +140,11 @@ internal sealed class TopicAdmin : IDisposable
     /// if the limits apply to compressed data.
     /// </summary>
     public async Task<IReadOnlyDictionary<string, int>> GetMessageBytesMaxAsync(IReadOnlyCollection<string> topics) =>
-        options.IsCompressing || await IsEmbeddedAsync().ConfigureAwait(false)
-        ? new Dictionary<string, int>()
-        : await changes.MessageBytesAsync(topics).ConfigureAwait(false);
+        options.IsCompressing ? new Dictionary<string, int>() : await GetSizeLimitsAsync(topics).ConfigureAwait(false);
+
+    /// <summary>Returns the max.message.bytes of each topic, which applies after compression. The result is empty if the brokers do not report it.</summary>
+    internal async Task<IReadOnlyDictionary<string, int>> GetSizeLimitsAsync(IReadOnlyCollection<string> topics) =>
+        await IsEmbeddedAsync().ConfigureAwait(false) ? new Dictionary<string, int>() : await changes.MessageBytesAsync(topics).ConfigureAwait(false);
 
     /// <summary>Deletes empty consumer groups and their offsets.</summary>
     /// <returns>The reason why a group could not be deleted; null on success.</returns>

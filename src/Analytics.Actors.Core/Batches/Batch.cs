@@ -105,7 +105,7 @@ internal sealed class Batch(PendingBatch opening, string module)
     public long RetainedUntilMs { get; private set; }
 
     /// <summary>The number of uploads written.</summary>
-    public int Revision { get; private set; }
+    public int Revision { get; set; }
 
     /// <summary>An outcome that the next upload reports comes from a record that was read again after its position was set back.</summary>
     public bool IsReprocessed { get; private set; }
@@ -285,12 +285,12 @@ internal sealed class Batch(PendingBatch opening, string module)
         var value = UploadWriter.Batch(
             Key.BatchId, Key.Module, configuration.UploadFormat, results, ExpectedCount, failed, missing, Revision, NextProvenance(), nowMs,
             IsReprocessed, isComplete: configuration.Handler is null ? null : HasAllOutcomes);
-        // The call of a handler has no origin, so its number takes the place of the upload's sequence.
-        var sent = configuration.Handler is null
-            ? outputs.Upload(configuration.OutputTopic, Key.BatchId, value, Key.BatchId, nowMs, traces, new BatchRevision(Revision, HasAllOutcomes))
-            : new Origin("", outputs.Shard, HandlerPartition, handlers.Add(configuration, this, value, traces, nowMs));
-        if (sent is { } origin && returned is not null) outputs.Return(configuration.OutputTopic, origin, returned, nowMs);
         if (Revision > 1) outputs.Raise(new BatchRevised(outputs.Shard, Key.Module, Key.BatchId, Revision, results.Count, failed.Count));
+        // The call of a handler has no origin, so its number takes the place of the upload's sequence.
+        (var sent, Revision) = configuration.Handler is null
+            ? new BatchUpload(configuration.OutputTopic, Key.BatchId, value, new BatchRevision(Revision, HasAllOutcomes), traces).Send(outputs, nowMs)
+            : (new Origin("", outputs.Shard, HandlerPartition, handlers.Add(configuration, this, value, traces, nowMs)), Revision);
+        if (sent is { } origin && returned is not null) outputs.Return(configuration.OutputTopic, origin, returned, nowMs);
         traces = default;
         IsReprocessed = false;
         PipelineVersion = null;

@@ -226,6 +226,13 @@ internal sealed class BatchRegister(
         }
     }
 
+    /// <summary>Records that the parts of a divided upload have used the revisions up to this one.</summary>
+    public void SetRevision(Batch batch, int revision)
+    {
+        batch.Revision = revision;
+        Changed(batch);
+    }
+
     /// <summary>Limits every deadline, revision delay and retention to its own duration from the current time, in case the clock was set back.</summary>
     public void LimitTimers(long nowMs)
     {

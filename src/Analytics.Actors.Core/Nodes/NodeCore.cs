@@ -203,7 +203,11 @@ internal sealed class NodeCore
             case OutputsSent sent: Sent(sent); break;
             case OutputRefused refused:
                 if (Touch(refused.Shard) is { } writer && writer.Epoch == refused.Epoch)
-                    writer.Outputs.Refused(refused.Destination, refused.Sequence, refused.Reason, nowMs);
+                    writer.Refusals.Replace(refused.Destination, refused.Sequence, refused.Reason, refused.IsTooLarge, nowMs);
+                break;
+            case TopicLimitsSeen(var limits):
+                shardSettings = shardSettings with { TopicBytesMax = limits };
+                foreach (var shard in Running) shard.Outputs.Settings = shard.Settings with { TopicBytesMax = limits };
                 break;
             case ClaimRequested claim:
                 if (Touch(claim.Shard) is { } claimed && claimed.Epoch == claim.Epoch)

@@ -91,7 +91,11 @@ internal sealed record CommitUnknown(string Reason) : NodeMessage;
 internal sealed record OutputsSent(ShardId Shard, Epoch Epoch, TopicPartition Destination, long UpToSequence) : NodeMessage;
 
 /// <summary>The broker rejected this entry, and has acknowledged all earlier entries of the destination.</summary>
-internal sealed record OutputRefused(ShardId Shard, Epoch Epoch, TopicPartition Destination, long Sequence, string Reason) : NodeMessage;
+internal sealed record OutputRefused(ShardId Shard, Epoch Epoch, TopicPartition Destination, long Sequence, string Reason, bool IsTooLarge = false)
+    : NodeMessage;
+
+/// <summary>The current max.message.bytes of the output topics.</summary>
+internal sealed record TopicLimitsSeen(IReadOnlyDictionary<string, int> BytesMax) : NodeMessage;
 
 /// <summary>A producer wants to send a shard's outputs. <see cref="ConfirmClaim"/> follows when a checkpoint names it as the writer.</summary>
 /// <param name="Generation">Counts the initializations of the transactional id <paramref name="Writer"/>.</param>

@@ -120,6 +120,9 @@ internal sealed record BatchTimedOut(ShardId Shard, string Module, string BatchI
 internal sealed record BatchRevised(ShardId Shard, string Module, string BatchId, int Revision, int Results, int Failed)
     : ShardEvent(Shard);
 
+/// <summary>An upload of this size was too large for one record, and became several revisions.</summary>
+internal sealed record UploadDivided(ShardId Shard, string Module, string BatchId, string Topic, int Bytes, int Parts) : ShardEvent(Shard);
+
 /// <summary>A batch revision, or a replayed dead letter, waits for the module's batch handler.</summary>
 /// <param name="Upload">The upload that the module would send without a handler.</param>
 internal sealed record HandlerCallQueued(ShardId Shard, string Module, string BatchId, int Revision, ReadOnlyMemory<byte> Upload)

@@ -17,8 +17,8 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
 {
     private const int FirstReturned = 1_000_000;
 
-    // A record of this size fits Kafka's default max.message.bytes, and a key of this size holds any topic name and partition.
-    private const int BrokerDefaultBytes = 1_000_000, DeadLetterKeyBytes = 260;
+    // A key of this size holds any topic name and partition.
+    private const int DeadLetterKeyBytes = 260;
 
     // The size of an element's protobuf tag and length in its envelope.
     internal const int PieceOverhead = 8;
@@ -50,6 +50,9 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
 
     /// <summary>True if no node of an earlier release runs, so the shard may write <see cref="CallRows"/> and <see cref="BatchOutcome.Others"/>.</summary>
     public bool UsesSchema15 { get; set; }
+
+    /// <summary>The shard's settings, with the latest known size limits of the topics.</summary>
+    public ShardSettings Settings { get => settings; set => settings = value; }
 
     public ShardId Shard => shard;
     public Epoch Epoch => epoch;
@@ -119,7 +122,7 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     {
         if (FindExcess(topic, key, value.Length, batchId) is { } excess)
         {
-            var reason = new Rejection("upload-too-large", $"The upload {excess}.");
+            var reason = new Rejection(DeadLetter.UploadTooLarge, $"The upload {excess}.");
             Reject(DeadLetter.Of(new SourcePartition(topic, 0, 0), -1, 0, "", reason, value, nowMs));
             return null;
         }
@@ -145,18 +148,6 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
         var key = $"{deadLetter.Source.Topic}:{deadLetter.Source.Partition}";
         Add(settings.DeadLetterTopic, key, RecordOf(deadLetter), "", deadLetter.TimeMs, TraceParents.Of(deadLetter.TraceParent));
         Raise(new DeadLettered(shard, deadLetter));
-    }
-
-    /// <summary>
-    /// Handles an entry that the broker rejected after it accepted all earlier entries of the destination. The entry becomes a dead letter, and later
-    /// entries wait until that dead letter has committed.
-    /// </summary>
-    public void Refused(TopicPartition destination, long sequence, string why, long nowMs)
-    {
-        // A dead letter that the dead letter topic rejects is still in the store.
-        if (Outbox.Refused(destination, sequence) is not { } entry || destination.Topic == settings.DeadLetterTopic) return;
-        var reason = new Rejection("output-refused", $"{destination} rejected output record {Header.OriginOf(entry)}: {why}");
-        Reject(DeadLetter.Of(new SourcePartition(destination.Topic, 0, destination.Partition), -1, 0, "", reason, entry.Value, nowMs));
     }
 
     /// <summary>
@@ -231,7 +222,7 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
         var whole = deadLetter.ToJson();
         if (deadLetter.Bytes.Length <= DeadLetter.KeptBytesMax) return whole;
         var topic = settings.DeadLetterTopic;
-        var most = Math.Min(settings.UploadBytesMax(topic), settings.TopicBytesMax.ContainsKey(topic) ? int.MaxValue : BrokerDefaultBytes);
+        var most = Math.Min(settings.UncompressedBytesMax(topic), settings.TopicBytesMax.ContainsKey(topic) ? int.MaxValue : ShardSettings.BrokerDefaultBytes);
         return whole.Length + DeadLetterKeyBytes <= most ? whole : (deadLetter with { Bytes = deadLetter.Bytes[..DeadLetter.KeptBytesMax] }).ToJson();
     }
 

@@ -45,6 +45,11 @@ internal sealed record DeadLetter(
     /// </summary>
     public const string HandlerFailed = "handler-failed";
 
+    /// <summary>The reason of a payload that the brokers rejected for its size, and that cannot be divided. The bytes also hold its headers.</summary>
+    public const string PayloadRefused = "payload-refused";
+
+    public const string UploadTooLarge = "upload-too-large";
+
     // The detail may quote a module's exception message, which can have any length.
     private const int DetailMax = 4_000;
 
@@ -84,7 +89,7 @@ internal sealed record DeadLetter(
             // An unpaired surrogate has no UTF-8 encoding, so it becomes U+FFFD.
             Reason = Reason with { Detail = Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(detail)) },
             // The bytes may be a slice of a pooled buffer that is about to be reused.
-            Bytes = Bytes[..(Reason.Code == HandlerFailed ? Bytes.Length : Math.Min(Bytes.Length, KeptBytesMax))].ToArray(),
+            Bytes = Bytes[..(Reason.Code is HandlerFailed or PayloadRefused ? Bytes.Length : Math.Min(Bytes.Length, KeptBytesMax))].ToArray(),
         };
     }
 

@@ -12,6 +12,7 @@ internal static class DeadLetterReplay
     public static string? FindObstacle(DeadLetter deadLetter, PipelineConfiguration pipeline)
     {
         if (deadLetter.Reason.Code == DeadLetter.HandlerFailed) return FindHandlerObstacle(deadLetter, pipeline);
+        if (deadLetter.Reason.Code == DeadLetter.PayloadRefused) return null;
         if (deadLetter.Form == RejectedForm.Internal || deadLetter.Reason.Code == "bad-replay")
             return $"A dead letter with reason \"{deadLetter.Reason.Code}\" contains no source record. {Purpose(deadLetter.Reason.Code)}";
         if (deadLetter.Reason.Code == RecordTimestamp.NoneCode)
@@ -47,8 +48,8 @@ internal static class DeadLetterReplay
     {
         "late-answer" => "It contains a module result that arrived after its batch had closed.",
         "call-failed" => "It reports a failed module call. The next trigger calls the module again.",
-        "upload-too-large" =>
-            "It contains an upload that exceeds the record size limit (maxRecordBytes). Reduce the size of the batch or of its results.",
+        DeadLetter.UploadTooLarge =>
+            "It contains a result that exceeds maxRecordBytes or the max.message.bytes of its topic. Raise the limit, and use analytics recompute.",
         "bad-envelope" or "bad-replay" =>
             "It contains a record of an internal topic that was written by another application or for another store.",
         _ => "It is informational only.",

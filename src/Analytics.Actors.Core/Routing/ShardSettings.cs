@@ -7,6 +7,9 @@ namespace Analytics.Actors.Core.Routing;
 /// <summary>The immutable settings that all shards of a node share.</summary>
 internal sealed record ShardSettings
 {
+    /// <summary>A record of this size fits Kafka's default max.message.bytes.</summary>
+    public const int BrokerDefaultBytes = 1_000_000;
+
     // The bytes that Kafka adds to a record that is alone in its batch, including the names of our headers and an origin.
     private const int BatchOverheadBytes = 512;
 
@@ -54,6 +57,9 @@ internal sealed record ShardSettings
 
     /// <summary>The known record size limits of topics that have a lower limit.</summary>
     public IReadOnlyDictionary<string, int> TopicBytesMax { get; init; } = new Dictionary<string, int>();
+
+    /// <summary>True if the producer compresses, so that <see cref="TopicBytesMax"/> limits a size that the shard does not know.</summary>
+    public bool CompressesOutputs { get; init; }
 
     /// <summary>The number of pending calls at which a shard applies backpressure.</summary>
     public int CallsMax { get; init; } = 10_000;
@@ -181,7 +187,10 @@ internal sealed record ShardSettings
     public ShardId DeadLetterOwnerOf(ShardId writer) => new(writer.Value % ShardCount);
 
     /// <summary>Returns the limit for the combined size of an upload's key, value and batch.</summary>
-    public int UploadBytesMax(string topic) =>
+    public int UploadBytesMax(string topic) => CompressesOutputs ? Math.Min(RecordBytesMax, OutputBytesMax) : UncompressedBytesMax(topic);
+
+    /// <summary>Returns the size up to which an upload fits even if compression saves nothing.</summary>
+    public int UncompressedBytesMax(string topic) =>
         Math.Min(Math.Min(RecordBytesMax, OutputBytesMax),
             TopicBytesMax.TryGetValue(topic, out var limit) ? limit - BatchOverheadBytes : int.MaxValue);
 

@@ -81,6 +81,7 @@ internal sealed class Shard
         Handlers = new BatchHandlers(settings, Outputs, Calls);
         // Each object calls only objects that were created before it: arrivals call stations, stations call batches, and batches call handlers.
         Batches = new BatchRegister(settings, Outputs, Handlers, DedupOffsets, deduplicator.BatchLog, cursors.IsAhead);
+        Refusals = new RefusedOutputs(Outputs, Batches);
         backlog = new ShardBacklog(settings, Outputs, Calls, Handlers, Batches, cursors);
         observers = [.. settings.Pipeline.DeviceWindows.Values
             .Select(window => IDeviceProtocol.Instance.CreateSourceObserver(window, settings, Outputs)).OfType<ISourceObserver>()];
@@ -127,6 +128,7 @@ internal sealed class Shard
     public ShardOutputs Outputs { get; }
     public DedupOffsets DedupOffsets { get; } = new();
     public BatchRegister Batches { get; }
+    public RefusedOutputs Refusals { get; }
     public BatchHandlers Handlers { get; }
     public ShardSuspensions Suspensions { get; }
     public ShardScores Scores { get; }
@@ -382,6 +384,7 @@ internal sealed class Shard
         {
             if (!Outputs.DeadLetters.Close(deadLetter.Id!.Value, state, by, nowMs)) continue;
             if (state == DeadLetterState.Replayed && deadLetter.Reason.Code == DeadLetter.HandlerFailed) Handlers.Replay(deadLetter, nowMs);
+            else if (state == DeadLetterState.Replayed && deadLetter.Reason.Code == DeadLetter.PayloadRefused) Refusals.Replay(deadLetter, nowMs);
             else if (state == DeadLetterState.Replayed) Outputs.Replay(deadLetter, nowMs);
             Outputs.Raise(new DeadLetterClosed(Id, deadLetter.Id.Value, state, by));
         }

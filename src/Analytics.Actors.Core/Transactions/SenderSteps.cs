@@ -47,6 +47,9 @@ internal sealed record StepOutcome(string? Error)
 
     /// <summary>For <see cref="RunTransaction"/> with an error, the delivery report of each entry. Empty if none was produced.</summary>
     public IReadOnlyList<(SendStatus Status, string? Error)> Deliveries { get; init; } = [];
+
+    /// <summary>True if the broker has rejected an entry for its size.</summary>
+    public bool IsTooLarge { get; init; }
 }
 
 /// <param name="Found">The origins of the query that the partition has.</param>

@@ -299,7 +299,7 @@ internal sealed class TransactionalSender(string firstWriter, long bytesMax = 8 
             if (!transaction.IsAlone) continue;
             channel.Entries.Dequeue();
             channel.IsHeld = true;
-            messages.Add(new OutputRefused(channel.Shard.Id, channel.Shard.Epoch, entry.Destination, entry.Sequence, error ?? ""));
+            messages.Add(new OutputRefused(channel.Shard.Id, channel.Shard.Epoch, entry.Destination, entry.Sequence, error ?? "", outcome.IsTooLarge));
         }
 
         foreach (var (destination, error) in failed) destination.Retries.Failed(error, nowMs, nowMs - startedMs);

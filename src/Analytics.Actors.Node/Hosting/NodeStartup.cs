@@ -98,7 +98,8 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
 
     private RunningNode Assemble(CurrentSettings settings, IOutputChannels outputs, SupervisedPool? pool, SourceReaders? sources)
     {
-        var updater = new SettingsUpdater(context, settings, outputs, pool, sources?.Opener, TopicsToRead);
+        var limits = new TopicLimits(context, settings, router, dependencies.Time);
+        var updater = new SettingsUpdater(context, settings, outputs, pool, sources?.Opener, TopicsToRead, limits);
         var watcher = new ConfigurationWatcher(settings.Value, versions, dependencies.Store, router, updater, context.Observer);
         var configurations = new ConfigurationService(context, connections, watcher, versions);
         pool?.Suspended += watcher.Refresh;
@@ -121,7 +122,8 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
             Admin = new AdminServices(
                 configurations, new DeploymentService(context, configurations, watcher, versions, pool),
                 new PositionSetter(settings, dependencies.Store, connections.Lookup, sources?.Opener, dependencies.Time),
-                new DeadLetterService(options.NodeId, connections.Store.ShardsEver, settings, router, dependencies.Store, dependencies.Time, context.Logger),
+                new DeadLetterService(
+                    options.NodeId, connections.Store.ShardsEver, settings, limits, router, dependencies.Store, dependencies.Time, context.Logger),
                 new StationService(options, router, dependencies.Store, dependencies.Time)),
             History = CreateHistory(),
             Failure = sources is null ? executors.Completion : Task.WhenAny(executors.Completion, sources.Hub.Completion).Unwrap(),
@@ -183,6 +185,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         Skipped = new SkippedRecords(connections.Store.SkipRules.Select(SkippedRecord.FromRule)),
         PartitionCounts = found.Counts,
         TopicBytesMax = found.Bytes,
+        CompressesOutputs = dependencies.Kafka.IsCompressing,
         RecordBytesMax = versions.InputBytesMax,
         OutputBytesMax = options.MaxRecordBytes,
         TransformMemory = TransformMemory.OfProcess,

@@ -28,6 +28,11 @@ internal static partial class BatchLogEvents
         EventName = "BatchRevised")]
     public static partial void BatchRevised(this ILogger logger, string batchId, string module, int revision, int results);
 
+    [LoggerMessage(902, LogLevel.Information,
+        "UploadDivided: The upload of batch {BatchId} of module {Module} is {Bytes} bytes, and was divided into {Parts} revisions.",
+        EventName = "UploadDivided")]
+    public static partial void UploadDivided(this ILogger logger, string batchId, string module, int bytes, int parts);
+
     [LoggerMessage(21, LogLevel.Warning,
         "BatchForgotten: Batch {BatchId} of module {Module} was evicted and accepts no more late outcomes, because too many newer batches are waiting for "
         + "late outcomes.",

@@ -161,7 +161,7 @@ public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer dat
     }
 
     [RealKafkaFact]
-    public async Task A_rejected_upload_becomes_one_dead_letter_and_an_expired_transactional_id_costs_nothing()
+    public async Task A_rejected_upload_is_divided_without_repeats_and_an_expired_transactional_id_costs_nothing()
     {
         using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
         await using var cluster = await StartAsync();
@@ -174,20 +174,17 @@ public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer dat
         node.Process.Send(Signal.Stop);
         await admin.ConfigureAsync(Cluster.Evaluation, "max.message.bytes", "4000");
         sent.AddRange(await records.SendAsync(0, 8));
-        var large = await records.SendOneAsync(0, stations: 100);
+        sent.AddRange((await records.SendOneAsync(0, stations: 100)).Numbers);
         sent.AddRange(await records.SendAsync(0, 8));
         node.Process.Send(Signal.Continue);
         await records.WaitUploadedAsync(sent);
-        await Wait.UntilAsync(() => cluster.Reader.CountOf(Cluster.DeadLetters) > 0, Limit, cluster.State);
 
         await AllIdsExpireAsync();
         sent.AddRange(await records.SendAsync(1, 3));
         await records.WaitUploadedAsync(sent);
-        node.Logged("The output becomes a dead letter").ShouldBe(1, cluster.State());
+        node.Logged("unless it can be divided").ShouldBeGreaterThan(0, cluster.State());
         await CommittedOutputs.StopAndReadAllAsync(cluster);
-        var deadLetter = cluster.Reader.Records.Where(record => record.Topic == Cluster.DeadLetters).ShouldHaveSingleItem();
-        var upload = JsonDocument.Parse(deadLetter.Value).RootElement.GetProperty("bytes").GetBytesFromBase64();
-        JsonDocument.Parse(upload).RootElement.GetProperty("batch_id").GetString().ShouldBe(large.Batch);
+        cluster.Reader.CountOf(Cluster.DeadLetters).ShouldBe(0);
         CommittedOutputs.Faults(cluster, allowsGaps: true).ShouldBeEmpty();
     }
 

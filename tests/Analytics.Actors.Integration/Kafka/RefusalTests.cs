@@ -15,7 +15,7 @@ public sealed class RefusalTests(SharedKafka kafka)
 
     // Older brokers do not know message.timestamp.before.max.ms.
     [RealKafkaFact(since: "3.6")]
-    public async Task A_result_that_its_topic_rejects_becomes_a_dead_letter_with_its_bytes_and_processing_continues()
+    public async Task An_upload_that_its_topic_rejects_is_divided_or_becomes_a_dead_letter_with_its_bytes_and_processing_continues()
     {
         using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
         await using var cluster = await Cluster.StartOnAsync(kafka.Server);
@@ -25,7 +25,7 @@ public sealed class RefusalTests(SharedKafka kafka)
         var sent = (await records.SendAsync(0)).ToList();
         var large = await records.SendOneAsync(0, stations: 100);
         sent.AddRange(await records.SendAsync(0, 3));
-        await IsDeadLetterAsync(cluster, large);
+        sent.AddRange(large.Numbers);
         await records.WaitUploadedAsync(sent);
 
         // With a limit of 0 ms, even a current timestamp is too old when the broker checks it.

@@ -41,7 +41,6 @@ internal sealed class TestNode : IAsyncDisposable
             if (module!["code"] is not null) module["enabled"] = false;
         // The node then uses the timeouts for tests.
         pipeline.Module("load_prediction").Remove("callTimeout");
-        pipeline.Module("load_prediction")["batch"]!.AsObject().Remove("deadline");
         var reading = PipelineReader.Read(Encoding.UTF8.GetBytes(pipeline.ToJsonString()), "pipeline.json");
         return reading.Configuration ?? throw new InvalidOperationException(string.Join('\n', reading.Problems));
     }

@@ -59,6 +59,8 @@ internal sealed class CallChecker(Cluster cluster)
         if (call.Id.Epoch != cluster.Store.EpochOf(call.Id.Shard)) return;
         if (call.Module.HandlerOf is not null && !handlerCalls.Contains(call))
             report(new Finding($"{process.Name}: {call.Module.Name} is called for batch {station} before a checkpoint holds its input", station));
+        // The final checkpoint takes back the attempts of the calls in the pool, which runs them until that checkpoint is confirmed.
+        if (process.Pool is not null && process.Executors.Find(call.Id.Shard) is { Calls.IsClosed: true, IsCommitting: true }) return;
         if (!writeAhead.TryGetValue((call.Id.Shard, call.Id.Epoch), out var progress) || (call.Id.Trigger >= progress.BelowTrigger && call.Input.Span is null))
             return;
         var state = rows.TryGetValue((call.Id.Shard, station), out var row) ? StationState.Parser.ParseFrom(row) : null;

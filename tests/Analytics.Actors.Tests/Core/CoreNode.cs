@@ -91,6 +91,9 @@ internal sealed class CoreNode
     public IEnumerable<LogEntry> SentTo(string kind, int shard) =>
         logs.Where(log => log.Key.Partition == shard && log.Key.Topic.StartsWith(kind, StringComparison.Ordinal)).SelectMany(log => log.Value);
 
+    /// <summary>The size above which the broker rejects an output.</summary>
+    public int MessageBytesMax { get; set; } = int.MaxValue;
+
     /// <summary>True to drop all messages between shards.</summary>
     public bool LosesMessages { get; set; }
 
@@ -437,6 +440,7 @@ internal sealed class CoreNode
             foreach (var partition in node.logs.Keys.Order().ToList()) Appended(partition);
         }
 
+        private int failedProducer = -1;
         private readonly OutputSender sender = new();
 
         public bool Step()
@@ -607,6 +611,9 @@ internal sealed class CoreNode
                 case SendOutputs send:
                     SendAll(sends => sender.Enqueue(send.Shard, send.Epoch, send.Entries, node.NowMs, sends));
                     break;
+                case ReleaseOutputs release:
+                    SendAll(sends => sender.Released(release.Shard, release.Epoch, release.Destination, node.NowMs, sends));
+                    break;
                 case BeginCall begin:
                     Call(begin.Call);
                     break;
@@ -633,6 +640,14 @@ internal sealed class CoreNode
         private void Send(OutputSend send)
         {
             var entry = send.Entry;
+            var isInterrupted = send.Mode == SendMode.Pipelined && send.Producer <= failedProducer;
+            if (isInterrupted || (entry.Value.Length > node.MessageBytesMax && entry.Destination.Topic != Settings.DeadLetterTopic))
+            {
+                if (!isInterrupted && send.Mode == SendMode.Pipelined) failedProducer = send.Producer;
+                Do($"send {entry.Destination}", () => Fail(send, isInterrupted));
+                return;
+            }
+
             var origin = entry.Headers.Single(header => header.Key == Header.Origin).Value;
             node.LogOf(entry.Destination).Add(new LogEntry(entry.Key, entry.Value, origin, entry.TimestampMs) { Headers = entry.Headers });
             Appended(entry.Destination);
@@ -642,6 +657,14 @@ internal sealed class CoreNode
                 Handle(new OutputsSent(send.Shard, send.Epoch, entry.Destination, entry.Sequence));
             });
         }
+
+        // A pipelined producer ends with its first rejected record.
+        private void Fail(OutputSend send, bool isInterrupted) => SendAll(sends =>
+        {
+            if (sender.Complete(send, isInterrupted ? SendStatus.Interrupted : SendStatus.Refused, node.NowMs, sends) == SendVerdict.Undeliverable)
+                Handle(new OutputRefused(send.Shard, send.Epoch, send.Entry.Destination, send.Entry.Sequence, "too large", IsTooLarge: true));
+            else if (!isInterrupted) sender.ProducerReplaced(node.NowMs, sends);
+        });
 
         private void Call(ModuleCall call)
         {

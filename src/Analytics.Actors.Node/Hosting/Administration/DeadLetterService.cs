@@ -38,6 +38,7 @@ internal sealed class DeadLetterService : IDisposable
     private readonly string nodeId;
     private readonly int shardsEver;
     private readonly CurrentSettings settings;
+    private readonly TopicLimits limits;
     private readonly ShardRouter shards;
     private readonly IDeadLetterStore store;
     private readonly TimeProvider time;
@@ -45,11 +46,13 @@ internal sealed class DeadLetterService : IDisposable
 
     /// <param name="shardsEver">The highest number of shards that the store has ever had.</param>
     public DeadLetterService(
-        string nodeId, int shardsEver, CurrentSettings settings, ShardRouter shards, IDeadLetterStore store, TimeProvider time, ILogger logger)
+        string nodeId, int shardsEver, CurrentSettings settings, TopicLimits limits, ShardRouter shards, IDeadLetterStore store, TimeProvider time,
+        ILogger logger)
     {
         this.nodeId = nodeId;
         this.shardsEver = shardsEver;
         this.settings = settings;
+        this.limits = limits;
         this.shards = shards;
         this.store = store;
         this.time = time;
@@ -96,7 +99,8 @@ internal sealed class DeadLetterService : IDisposable
     {
         private readonly List<DeadLetterId> done = [];
         private readonly List<(string, string)> refused = [];
-        private bool more;
+        private readonly long startedMs = service.time.GetUtcNow().ToUnixTimeMilliseconds();
+        private bool more, hasLimits;
 
         public DeadLetterReceipt Receipt => new(done, refused, more);
 
@@ -151,6 +155,9 @@ internal sealed class DeadLetterService : IDisposable
                     // Skip dead letters that this request's own replays created. Otherwise it would replay them repeatedly up to the limit.
                     var closed = done.ToHashSet();
                     var deadLetters = found.Where(deadLetter => deadLetter.DeadLetter.ReplayOf is not { } before || !closed.Contains(before)).ToList();
+                    // The brokers reject a replayed payload later, so its new dead letter does not name the earlier one.
+                    if (done.Count > 0)
+                        deadLetters.RemoveAll(one => one.DeadLetter is { Reason.Code: DeadLetter.PayloadRefused } kept && kept.TimeMs >= startedMs);
                     if (deadLetters.Count == 0) continue;
                     if (left <= 0)
                     {
@@ -190,6 +197,13 @@ internal sealed class DeadLetterService : IDisposable
             }
 
             if (deadLetters.Count == 0) return true;
+            // The operator may just have raised the size limit that these outputs exceeded.
+            if (!hasLimits && request.State == DeadLetterState.Replayed && deadLetters.Exists(deadLetter => deadLetter.Form == RejectedForm.Internal))
+            {
+                hasLimits = true;
+                await service.limits.RefreshAsync().WaitAsync(cancellation).ConfigureAwait(false);
+            }
+
             service.shards.Post(new DeadLettersRequested(CloserOf(shard), epoch, deadLetters, request.State, request.By));
             // One checkpoint closes all of them, so polling one is sufficient.
             var begun = service.time.GetTimestamp();

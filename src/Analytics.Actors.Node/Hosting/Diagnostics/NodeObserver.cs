@@ -100,6 +100,9 @@ internal sealed class NodeObserver : IDisposable
     /// <summary>The first loss of commits that a takeover has found, or null. It stays until the node restarts.</summary>
     public string? StoreLoss { get; private set; }
 
+    /// <summary>True once an output may have exceeded the size limit of its topic.</summary>
+    public bool HasLargeOutputs { get; private set; }
+
     /// <summary>The last failure of a loop, or null while all loops run.</summary>
     public string? Failure { get; private set; }
 
@@ -145,12 +148,18 @@ internal sealed class NodeObserver : IDisposable
                         + $"{timedOut.Expected} stations.");
                     logger.BatchTimedOut(timedOut.BatchId, timedOut.Module, timedOut.Results, timedOut.Expected);
                     break;
+                case UploadDivided divided:
+                    HasLargeOutputs = true;
+                    logger.UploadDivided(divided.BatchId, divided.Module, divided.Bytes, divided.Parts);
+                    break;
                 case Uploaded uploaded:
                     Metrics.Uploaded(uploaded.Topic);
                     calls = calls with { Uploads = calls.Uploads + 1 };
                     break;
                 case DeadLettered dead:
                     LastHour.DeadLettered(nowMs);
+                    if (dead.DeadLetter.Reason.Code is DeadLetter.UploadTooLarge or DeadLetter.PayloadRefused or DeadLetter.HandlerFailed)
+                        HasLargeOutputs = true;
                     Metrics.DeadLettered(dead.DeadLetter.Source.Topic, dead.DeadLetter.Reason.Code);
                     if (dead.DeadLetter is { Station.Length: > 0, Form: not RejectedForm.Internal })
                         Issues.Add(dead.DeadLetter.Station, dead.DeadLetter.Source.Topic, StationIssue.DeadLetter,

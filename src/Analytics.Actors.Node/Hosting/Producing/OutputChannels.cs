@@ -226,7 +226,7 @@ internal sealed class OutputChannels(OutputProducers producers, NodeObserver obs
     {
         var entry = send.Entry;
         acknowledged.Remove((send.Shard, send.Epoch, entry.Destination));
-        var refused = new OutputRefused(send.Shard, send.Epoch, entry.Destination, entry.Sequence, outcome.Error ?? "");
+        var refused = new OutputRefused(send.Shard, send.Epoch, entry.Destination, entry.Sequence, outcome.Error ?? "", outcome.IsTooLarge);
         records.WarnOfRefusal(refused, entry);
         report(refused);
     }

@@ -38,7 +38,7 @@ internal sealed class OutputRecords(NodeObserver observer, TimeProvider time)
 
     public void WarnOfRefusal(OutputRefused refused, OutboxEntry entry) => observer.Warn(
         $"{entry.Destination} rejected output {entry.Sequence} of shard {refused.Shard} ({entry.Value.Length} bytes). "
-        + $"The output becomes a dead letter. Cause: {refused.Reason}");
+        + $"The output becomes a dead letter{(refused.IsTooLarge ? ", unless it can be divided" : "")}. Cause: {refused.Reason}");
 
     // Propagates an upload's traces to the send span and to the consumers of the record.
     private Activity? TakeHeaders(OutboxEntry entry)

@@ -81,8 +81,15 @@ internal sealed class OutputTopics(string group, KafkaClientOptions kafka, Clien
                 counts[topic.Name] = count;
         }
 
-        return new FoundTopics(counts, await admin.GetMessageBytesMaxAsync([.. counts.Keys.Where(topic => IsWritten(topic, pipeline))]).ConfigureAwait(false),
+        return new FoundTopics(counts, await admin.GetSizeLimitsAsync([.. counts.Keys.Where(topic => IsWritten(topic, pipeline))]).ConfigureAwait(false),
             missing) { IsEmbedded = await admin.IsEmbeddedAsync().ConfigureAwait(false) };
+    }
+
+    /// <inheritdoc cref="TopicAdmin.GetSizeLimitsAsync"/>
+    public async Task<IReadOnlyDictionary<string, int>> ReadSizeLimitsAsync(IReadOnlyCollection<string> topics)
+    {
+        using var admin = new TopicAdmin(kafka, log);
+        return await admin.GetSizeLimitsAsync(topics).ConfigureAwait(false);
     }
 
     /// <summary>Checks the output topics that a new pipeline adds, without changing anything.</summary>

@@ -138,8 +138,9 @@ internal sealed class TransactionSteps(string group, OutputProducers producers, 
         // Afterwards, every record has its report.
         Dispose();
         var outcomes = Array.ConvertAll(reports, outcome => outcome!.Value);
-        producers.OnFailed(Array.Find(outcomes, outcome => outcome.IsTooLarge));
-        return new StepOutcome(error) { Deliveries = Array.ConvertAll(outcomes, DeliveryOf) };
+        var oversized = Array.Find(outcomes, outcome => outcome.IsTooLarge);
+        producers.OnFailed(oversized);
+        return new StepOutcome(error) { Deliveries = Array.ConvertAll(outcomes, DeliveryOf), IsTooLarge = oversized.IsTooLarge };
     }
 
     private static (SendStatus, string?) DeliveryOf(SendOutcome outcome) => outcome.Result switch

@@ -19,7 +19,7 @@ internal sealed class CurrentSettings(ShardSettings initial)
 /// <param name="topicsToRead">Lists the source topics of a pipeline.</param>
 internal sealed class SettingsUpdater(
     NodeContext context, CurrentSettings settings, IOutputChannels outputs, SupervisedPool? pool, SourceOpener? opener,
-    Func<PipelineConfiguration, IReadOnlyList<SourceTopic>> topicsToRead)
+    Func<PipelineConfiguration, IReadOnlyList<SourceTopic>> topicsToRead, TopicLimits limits)
 {
     /// <summary>Switches to another configuration version. Its output topics are created and looked up before anything is written to them.</summary>
     public async Task<ShardSettings> ApplyAsync(long version, PipelineConfiguration pipeline, CancellationToken cancellation)
@@ -40,6 +40,7 @@ internal sealed class SettingsUpdater(
     /// <returns>New settings of the same version, or null if the partitions have not changed.</returns>
     public async Task<ShardSettings?> RefreshTopicsAsync(CancellationToken cancellation)
     {
+        await limits.RefreshIfDueAsync().WaitAsync(cancellation).ConfigureAwait(false);
         if ((context.MissingTopics.All.Count == 0 && outputs.Waiting.Count == 0) || !context.MissingTopics.IsCheckDue) return null;
         try
         {

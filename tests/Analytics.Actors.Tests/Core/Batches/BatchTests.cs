@@ -361,18 +361,6 @@ public class BatchTests
     }
 
     [Fact]
-    public void An_upload_that_exceeds_the_record_size_limit_becomes_a_dead_letter()
-    {
-        var node = new CoreNode(OneModule(), new CoreNodeOptions { Adjust = settings => settings with { RecordBytesMax = 5_000, EnvelopeBytesMax = 2_000 } })
-            .Module("m", _ => Result("""{"x":""" + new string('1', 1_500) + "}"));
-        node.Produce(Meters, Values(1, "S1", "S2", "S3", "S4"));
-        node.Logs("MODULE-OUTPUT-M").ShouldBeEmpty();
-        node.DeadLetterReasons.ShouldBe(["upload-too-large"]);
-        node.Produce(Meters, Values(1, "S1"));
-        ((int)node.Upload("m")["station_count"]!).ShouldBe(1, "and the next one goes out as ever");
-    }
-
-    [Fact]
     public void A_result_that_exceeds_the_message_size_limit_is_an_error()
     {
         var node = new CoreNode(OneModule(), new CoreNodeOptions { Adjust = settings => settings with { RecordBytesMax = 8_000, EnvelopeBytesMax = 2_000 } })

@@ -1,0 +1,34 @@
+using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Kafka;
+using Analytics.Actors.Node.Hosting.Loop;
+
+namespace Analytics.Actors.Node.Hosting.Reconfiguration;
+
+/// <summary>Passes a changed max.message.bytes of the output topics to the running shards, so that an operator can raise it without a restart.</summary>
+internal sealed class TopicLimits(NodeContext context, CurrentSettings settings, ShardRouter shards, TimeProvider time)
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
+
+    private long? refreshedAt;
+
+    /// <summary>Each request opens connections to the brokers, so a node whose uploads have all fit sends none.</summary>
+    public Task RefreshIfDueAsync()
+    {
+        if (!context.Observer.HasLargeOutputs || (refreshedAt is { } last && time.GetElapsedTime(last) < Interval)) return Task.CompletedTask;
+        refreshedAt = time.GetTimestamp();
+        return RefreshAsync();
+    }
+
+    public async Task RefreshAsync()
+    {
+        if (settings.Value.TopicBytesMax.Keys.ToList() is not [_, ..] topics) return;
+        try
+        {
+            if (await context.OutputTopics.ReadSizeLimitsAsync(topics).ConfigureAwait(false) is { Count: > 0 } limits) shards.Post(new TopicLimitsSeen(limits));
+        }
+        catch (BrokerUnavailableException)
+        {
+            // The health check reports the outage, and the known limits stay.
+        }
+    }
+}
