@@ -381,7 +381,8 @@ internal sealed class BatchRegister(
         var results = module is null ? 0 : batch.Finish(module, outputs, handlers, nowMs);
         outputs.Raise(cause is { } why
             ? new BatchTimedOut(outputs.Shard, batch.Key.Module, batch.Key.BatchId, batch.ExpectedCount, results, why, station)
-            : new BatchCompleted(outputs.Shard, batch.Key.Module, batch.Key.BatchId, batch.ExpectedCount, results));
+            : new BatchCompleted(
+                outputs.Shard, batch.Key.Module, batch.Key.BatchId, batch.ExpectedCount, results, batch is { HasAllOutcomes: true, Revision: <= 1 }));
         if (module is null || !batch.IsAwaited(nowMs))
         {
             Remove(batch);

@@ -106,7 +106,8 @@ internal sealed record LocalOutcomeReported(ShardId Shard, Protocol.BatchOutcome
 internal sealed record OutcomeAccepted(ShardId Shard, string Module, string BatchId, string Station) : ShardEvent(Shard);
 
 /// <summary>A batch completed. Results is the number of stations in its upload, or 0 if no upload was sent.</summary>
-internal sealed record BatchCompleted(ShardId Shard, string Module, string BatchId, int Expected, int Results) : ShardEvent(Shard);
+/// <param name="IsWhole">False if the batch has completed at a share of its stations, or if its upload was divided.</param>
+internal sealed record BatchCompleted(ShardId Shard, string Module, string BatchId, int Expected, int Results, bool IsWhole) : ShardEvent(Shard);
 
 /// <summary>Why the first upload of a batch lacks outcomes.</summary>
 internal enum SplitCause { Deadline, Straggler, StalledShard, SkippedRecord, RemovedModule, Size }

@@ -46,6 +46,7 @@ internal sealed class NodeMetrics : IDisposable
     private readonly ConcurrentDictionary<TopicPartition, string> stoppedPartitions = [];
     private readonly ConcurrentDictionary<TopicPartition, long> misplaced = [];
     private readonly ConcurrentDictionary<(string Module, bool TimedOut), long> batches = [];
+    private long wholeBatches;
     private readonly ConcurrentDictionary<string, StrongBox<long>> uploads = [];
 
     public NodeMetrics()
@@ -64,10 +65,11 @@ internal sealed class NodeMetrics : IDisposable
         processingSeconds = Seconds("data_analysis_processing_seconds",
             "Seconds from a module input to its final outcome, across all modules. Includes queueing, every attempt and the delays between retries.");
 
-        batchSuccess = meter.CreateCounter<long>("batch_success_total", null, "Batches that completed before their deadline and were uploaded.");
-        meter.CreateObservableCounter("batch_timeout_total", () => BatchesTimedOut, null, "Batches that timed out, whether or not they were uploaded.");
+        batchSuccess = meter.CreateCounter<long>("batch_success_total", null, "Batches that completed and were uploaded.");
+        meter.CreateObservableCounter("batch_timeout_total", () => BatchesTimedOut, null, "Batches that ended without some outcomes, whether or not they were uploaded.");
         batchEmpty = meter.CreateCounter<long>("batch_empty_total", null, "Batches that ended without any result and were therefore not uploaded.");
-        batchRevisions = meter.CreateCounter<long>("batch_revisions_total", null, "Batch revisions: additional uploads that carry a batch's late results.");
+        batchRevisions = meter.CreateCounter<long>("batch_revisions_total", null,
+            "Batch revisions: additional uploads that carry late results or a part of a large upload.");
         batchForgotten = meter.CreateCounter<long>("batch_forgotten_total", null,
             "Ended batches that were evicted because too many batches were waiting for late outcomes.");
         batchLateOutcomes = meter.CreateCounter<long>("batch_late_answers_total", null, "Module outcomes that arrived too late to be included in their batch.");
@@ -200,6 +202,7 @@ internal sealed class NodeMetrics : IDisposable
 
     public long Outcomes => Interlocked.Read(ref outcomes);
     public long BatchesOpened => Interlocked.Read(ref batchesOpened);
+    public long BatchesWhole => Interlocked.Read(ref wholeBatches);
     public long BatchesCompleted => batches.Sum(ended => ended.Key.TimedOut ? 0 : ended.Value);
     public long BatchesTimedOut => batches.Sum(ended => ended.Key.TimedOut ? ended.Value : 0);
     public long Missing => Count(missingRecords);
@@ -305,6 +308,8 @@ internal sealed class NodeMetrics : IDisposable
         batchSuccess.Add(1);
         batchStations.Record(results);
     }
+
+    public void BatchWasWhole() => Interlocked.Increment(ref wholeBatches);
 
     /// <summary>Counts a revision, which uploads the late outcomes of a batch.</summary>
     public void BatchRevised() => batchRevisions.Add(1);

@@ -84,6 +84,7 @@ internal sealed class DemoNode(NodeHost node, NodeServer server) : IDemoCluster
             FetchedByTopic = counters.FetchedByTopic,
             UploadsByTopic = counters.UploadsByTopic,
             Calls = counters.Calls,
+            BatchesWhole = counters.BatchesWhole,
             BatchesCompleted = counters.BatchesCompleted,
             BatchesTimedOut = counters.BatchesTimedOut,
             Missing = counters.Missing,

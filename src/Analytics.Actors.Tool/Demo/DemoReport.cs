@@ -68,6 +68,7 @@ internal sealed record DemoReport
     public long Results { get; init; }
     public long BatchesCompleted { get; init; }
     public long BatchesTimedOut { get; init; }
+    public long BatchesWhole { get; init; }
     public required long Uploads { get; init; }
     public required long DeadLetters { get; init; }
     /// <summary>How long records were produced.</summary>
@@ -148,7 +149,7 @@ internal sealed record DemoReport
             else Line($"              {module.Module}: {module.CalledStations:N0} of {module.ReadyStations:N0} ready stations");
         }
 
-        Line($"batches       {BatchesCompleted:N0} completed, {BatchesTimedOut:N0} timed out, {Uploads:N0} uploads consumed");
+        Line($"batches       {BatchesWhole:N0} of {BatchesCompleted + BatchesTimedOut:N0} whole, {BatchesTimedOut:N0} timed out, {Uploads:N0} uploads consumed");
         Line($"dead letters  {DeadLetters:N0} consumed, {DeadLetterDifferences.Expected:N0} expected");
         Line($"warm-up       p50 {warmUp.P50} ms, p99 {warmUp.P99} ms, max {warmUp.Max} ms in the first {SteadyFromSecond} s");
         if (LatencyDetailsMs.Steady.Count == 0) Line($"latency       no uploads after the warm-up");

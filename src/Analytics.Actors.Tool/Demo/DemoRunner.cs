@@ -133,6 +133,7 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
         {
             Calls = counters.Calls.Values.Sum(),
             Results = counters.Calls.Where(call => call.Key.Outcome == "result").Sum(call => call.Value),
+            BatchesWhole = counters.BatchesWhole,
             BatchesCompleted = counters.BatchesCompleted,
             BatchesTimedOut = counters.BatchesTimedOut,
             Seconds = Math.Round(seconds, 3),

@@ -54,6 +54,7 @@ internal sealed record DemoActivity
 
     /// <summary>The number of attempts by module and outcome.</summary>
     public IReadOnlyDictionary<(string Module, string Outcome), long> Calls { get; init; } = new Dictionary<(string, string), long>();
+    public long BatchesWhole { get; init; }
     public long BatchesCompleted { get; init; }
     public long BatchesTimedOut { get; init; }
     public long Missing { get; init; }
@@ -69,6 +70,7 @@ internal sealed record DemoActivity
             OpenBatchesByModule = Sum(all.Select(node => node.OpenBatchesByModule)),
             UploadsByTopic = Sum(all.Select(node => node.UploadsByTopic)),
             Calls = Sum(all.Select(node => node.Calls)),
+            BatchesWhole = all.Sum(node => node.BatchesWhole),
             BatchesCompleted = all.Sum(node => node.BatchesCompleted),
             BatchesTimedOut = all.Sum(node => node.BatchesTimedOut),
             Missing = all.Sum(node => node.Missing),

@@ -48,6 +48,7 @@ internal sealed class NodeObserver : IDisposable
         this.time = time;
         Sending = new SendProgress(time);
         Issues = new StationIssues(time);
+        Splits = new SplitBatches(time);
         NewStations = new NewStations(time);
         Sources = new ReadRates(time);
         dependencies = DependenciesOf(pipeline);
@@ -87,6 +88,8 @@ internal sealed class NodeObserver : IDisposable
 
     /// <summary>Failed calls, dead letters and record warnings (see <see cref="WindowWarnings"/>) per station.</summary>
     public StationIssues Issues { get; }
+
+    public SplitBatches Splits { get; }
 
     public NewStations NewStations { get; }
 
@@ -140,16 +143,20 @@ internal sealed class NodeObserver : IDisposable
                     break;
                 case BatchCompleted completed:
                     Metrics.BatchEnded(completed.Module, timedOut: false, completed.Results);
+                    if (completed.IsWhole) Metrics.BatchWasWhole();
                     break;
                 case BatchTimedOut timedOut:
                     Metrics.BatchEnded(timedOut.Module, timedOut: true, timedOut.Results);
                     AddProblem("batch-timeout", "",
                         $"Batch {timedOut.BatchId} of module {timedOut.Module} timed out with results from {timedOut.Results} of "
-                        + $"{timedOut.Expected} stations.");
+                        + $"{timedOut.Expected} stations. {SplitBatches.Explain(timedOut.Cause, timedOut.Station)}");
+                    if (timedOut is { Expected: > 1, Cause: not SplitCause.RemovedModule })
+                        Splits.Add(timedOut.Module, timedOut.Cause, timedOut.BatchId, timedOut.Station);
                     logger.BatchTimedOut(timedOut.BatchId, timedOut.Module, timedOut.Results, timedOut.Expected);
                     break;
                 case UploadDivided divided:
                     HasLargeOutputs = true;
+                    Splits.Add(divided.Module, SplitCause.Size, divided.BatchId, divided.Topic);
                     logger.UploadDivided(divided.BatchId, divided.Module, divided.Bytes, divided.Parts);
                     break;
                 case Uploaded uploaded:

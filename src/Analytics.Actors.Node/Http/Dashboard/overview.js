@@ -25,9 +25,9 @@ export async function overview() {
       card("Nodes", "the oldest node allocates the shards", nodesTable(nodes)),
       h("details", { class: "card" }, h("summary", null, h("h2", null, "Shards and batches")),
         h("div", { class: "shards" }, shards.map(shard)),
-        table([["Batch"], ["Module"], ["Outcomes", "n"], ["Deadline in", "n"]], batches.map(batch => [
+        table([["Batch"], ["Module"], ["Outcomes", "n"], ["Deadline in", "n"], ["Waiting for"]], batches.map(batch => [
           [batch.batch_id, "break"], moduleLink(batch.module), batch.ended == null && batch.open ? `${batch.answered} of ${batch.expected}` : count(batch.answered),
-          batch.ended != null ? "closed" : batch.deadline == null ? "–" : span(Math.max(0, batch.deadline - now) / 1000)]), "No open batches.")),
+          batch.ended != null ? "closed" : batch.deadline == null ? "–" : span(Math.max(0, batch.deadline - now) / 1000), batch.reason ?? ""]), "No open batches.")),
     ],
   };
 }

@@ -33,7 +33,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
     /// <summary>A snapshot of the executors' state for the health report.</summary>
     private sealed record LoopView(
         IReadOnlyList<ShardStatus> Shards, int Stations, long LastDeadLetterMs, IReadOnlyList<(string Topic, long SinceMs)> Silences,
-        IReadOnlyList<TopicWait> Waits, IReadOnlyList<OutageView> Outages);
+        IReadOnlyList<TopicWait> Waits, IReadOnlyList<OutageView> Outages, IReadOnlyList<string> SlowModules);
 
     private const string Failing = "failing";
 
@@ -71,6 +71,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
                 + "disk failure can lose them, while the input is still available. Add replicas with kafka-reassign-partitions.sh.");
         notes.AddRange(node.Pipeline.Deployment.Notices.Select(notice => notice.Text));
         if (conditions.StoreWarning is { } storeWarning) notes.Add(storeWarning);
+        notes.AddRange([.. node.Observer.Splits.Warnings(), .. isExplained ? [] : view.SlowModules]);
         var issues = node.Observer.Issues.Recent();
         notes.AddRange(Of("Module", "failed in its last call for", issues[StationIssue.Call]));
         notes.AddRange(Of("Topic", "has dead letters for", issues[StationIssue.DeadLetter]));
@@ -246,7 +247,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
 
     private async Task<(LoopView View, string State)> AskLoopAsync(List<string> critical)
     {
-        var nothing = new LoopView([], 0, 0, [], [], []);
+        var nothing = new LoopView([], 0, 0, [], [], [], []);
         if (node.Observer.Failure is { } failure)
         {
             critical.Add($"A processing loop has failed: {failure.Split('\n')[0]}");
@@ -258,8 +259,10 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         try
         {
             var phases = router.PhasesAsync();
+            var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
             var running = router.SelectAsync(
-                shard => (shard.StationCount, shard.Outputs.DeadLetters.LastTimeMs, Silences: shard.SilentSources.ToList()));
+                shard => (shard.StationCount, shard.Outputs.DeadLetters.LastTimeMs, Silences: shard.SilentSources.ToList(),
+                    Queues: SlowModules.Sample(shard, nowMs)));
             var waits = WaitViews.CaptureAsync(router);
             var outages = OutageView.ReadAsync(modules, router);
             await Task.WhenAll(phases, running, waits, outages).WaitAsync(limit).ConfigureAwait(false);
@@ -267,7 +270,8 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
             var view = new LoopView(
                 await phases.ConfigureAwait(false), (int)counts.Sum(shard => shard.StationCount),
                 counts.Select(shard => shard.LastTimeMs).DefaultIfEmpty().Max(), [.. counts.SelectMany(shard => shard.Silences)],
-                await waits.ConfigureAwait(false), await outages.ConfigureAwait(false));
+                await waits.ConfigureAwait(false), await outages.ConfigureAwait(false),
+                [.. SlowModules.Warnings(counts.SelectMany(shard => shard.Queues), node.Pipeline)]);
             return (view, "running");
         }
         catch (TimeoutException)

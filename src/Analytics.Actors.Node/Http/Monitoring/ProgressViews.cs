@@ -39,7 +39,8 @@ internal sealed record WaitView(
 internal sealed record BatchView(
     string BatchId, string Module, int Shard, bool Open, int Expected, [property: JsonPropertyName("answered")] int Reported,
     long? Opened, long? Deadline, long? Ended, long? RetainedUntil,
-    int Revision, IReadOnlyList<string> WaitsFor, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Handler = null) : NodeItem
+    int Revision, IReadOnlyList<string> WaitsFor, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Handler = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Reason = null) : NodeItem
 {
     public bool IsClosed => Ended is not null;
 

@@ -3,6 +3,7 @@ using Analytics.Actors.Core.Batches;
 using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Diagnostics;
@@ -49,10 +50,30 @@ internal static class WorkViews
     private static BatchView ViewOf(Shard shard, Batch batch) => new(
         batch.Key.BatchId, batch.Key.Module, shard.Id.Value, batch.IsOpen, Expected: batch.ExpectedCount, Reported: batch.ReportedCount,
         Opened: batch.IsOpen || batch.IsFinished ? batch.OpenedMs : null,
-        Deadline: batch.IsOpen ? batch.DeadlineMs : null,
+        Deadline: batch.IsOpen && shard.Settings.Pipeline.Modules.GetValueOrDefault(batch.Key.Module) is { Batch.HasDeadline: true } ? batch.DeadlineMs : null,
         Ended: batch.IsFinished ? batch.EndedMs : null,
         RetainedUntil: batch is { IsFinished: true, HasAllOutcomes: true } ? batch.RetainedUntilMs : null,
-        batch.Revision, WaitsFor: [.. batch.Expected.Where(expected => expected.IsAwaited).Take(10).Select(expected => expected.Station)]);
+        batch.Revision, WaitsFor: [.. batch.Expected.Where(expected => expected.IsAwaited).Take(10).Select(expected => expected.Station)],
+        Reason: batch.IsFinished ? null : ReasonOf(batch));
+
+    private static string ReasonOf(Batch batch)
+    {
+        if (!batch.IsOpen) return "its record";
+        if (batch.HasAllOutcomes) return "the window to close";
+        if (batch.Wait?.Reason is not var (shard, status)) return "calls";
+        return status.Delay switch
+        {
+            OutcomeDelay.Queued => $"queued calls of {status.DelayedModule}",
+            OutcomeDelay.Input => "further records",
+            OutcomeDelay.Outage => $"an outage of {status.DelayedModule}",
+            OutcomeDelay.Running => $"a call of {status.DelayedModule} ({status.OwnMs / 1000} s)",
+            OutcomeDelay.Stuck => $"a hanging call of {status.DelayedModule}",
+            OutcomeDelay.Sending => $"outcomes sent by shard {shard}",
+            OutcomeDelay.Unread => $"shard {shard}, which lags",
+            OutcomeDelay.Stalled or OutcomeDelay.Skipped => $"shard {shard}, which is stalled",
+            _ => $"shard {shard}, which does not respond",
+        };
+    }
 
     /// <summary>
     /// Counts a shard's open batches by module, and its pending calls by handler. Runs on the thread of the shard's executor.
@@ -154,6 +175,7 @@ internal static class WorkViews
             ["answers"] = counts.Outcomes,
             ["batches_opened"] = counts.BatchesOpened,
             ["batches_completed"] = counts.BatchesCompleted,
+            ["batches_whole"] = counts.BatchesWhole,
             ["batches_timed_out"] = counts.BatchesTimedOut,
             ["revisions"] = counts.Revisions,
             ["late_answers"] = counts.LateOutcomes,

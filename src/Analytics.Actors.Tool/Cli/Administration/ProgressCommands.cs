@@ -90,8 +90,14 @@ internal sealed class ProgressCommands(CliContext context)
         ApiJson.ReadAll<BatchView>(response.AsArray()).Select(batch => (IReadOnlyList<string>)
         [
             Text(batch.BatchId), Text(batch.Module), Text(batch.Node), Text(batch.Shard), batch.StateText, Text(batch.Reported), Text(batch.Expected),
-            Ago(batch.Opened, now), Until(batch.Deadline, now), Text(batch.Revision), string.Join(' ', batch.WaitsFor.Select(station => Text(station))),
+            Ago(batch.Opened, now), Until(batch.Deadline, now), Text(batch.Revision), WaitingFor(batch),
         ]));
+
+    private static string WaitingFor(BatchView batch)
+    {
+        var stations = string.Join(' ', batch.WaitsFor.Select(station => Text(station)));
+        return batch.Reason is null ? stations : stations.Length == 0 ? Text(batch.Reason) : $"{Text(batch.Reason)}: {stations}";
+    }
 
     private static string SourceTable(JsonNode response, DateTimeOffset now)
     {

@@ -34,7 +34,7 @@ public class WindowBatchTests
         entry.Key.ShouldBe(System.Text.Encoding.UTF8.GetBytes(First));
         entry.Headers.ShouldContain(KeyValuePair.Create(Header.Batch, First));
         node.Shard.Batches.Batches.Keys.Single().BatchId.ShouldBe(Second);
-        node.Events.OfType<BatchCompleted>().ShouldHaveSingleItem().ShouldBe(new BatchCompleted(new ShardId(0), "m", First, 3, 3));
+        node.Events.OfType<BatchCompleted>().ShouldHaveSingleItem().ShouldBe(new BatchCompleted(new ShardId(0), "m", First, 3, 3, IsWhole: true));
     }
 
     /// <summary>The first outcome has no manifest. Its record may have been too far ahead of the clock, which has since caught up.</summary>
