@@ -86,7 +86,7 @@ internal sealed class Batch(PendingBatch opening, string module)
     public int ReportedCount => HasManifest ? ExpectedCount - waiting : members.Count;
     public long OpenedMs { get; private set; }
 
-    /// <summary>When the batch becomes overdue, in ms. See <see cref="BatchConfiguration.DeadlineMs"/>.</summary>
+    /// <summary>The earliest time at which the batch may end without all outcomes, in ms. See <see cref="BatchConfiguration.DeadlineMs"/>.</summary>
     public long DeadlineMs { get; private set; }
 
     /// <summary>Set while the batch is open and overdue.</summary>
@@ -133,7 +133,10 @@ internal sealed class Batch(PendingBatch opening, string module)
     public bool HasAllOutcomes => waiting == 0;
 
     /// <summary>When the batch's next timer is due, in ms; null if it only waits for outcomes.</summary>
-    public long? DueMs => !IsFinished ? Wait?.DueMs ?? DeadlineMs : RevisionDueMs > 0 ? RevisionDueMs : unsettled > 0 ? null : RetainedUntilMs;
+    public long? DueMs => !IsFinished ? Wait?.DueMs ?? OverdueMs : RevisionDueMs > 0 ? RevisionDueMs : unsettled > 0 ? null : RetainedUntilMs;
+
+    // Backpressure and diagnostics need the reason for a wait long before a distant deadline.
+    private long OverdueMs => HasManifest && WindowStartMs is null ? Math.Min(DeadlineMs, OpenedMs + StragglerMinMs) : DeadlineMs;
 
     internal bool HasManifest { get; private set; }
 
@@ -174,12 +177,12 @@ internal sealed class Batch(PendingBatch opening, string module)
     public void Reannounce(SourcePartition source, long offset) =>
         (opening, Wait, isReshaped) = (opening with { Source = source, Offset = offset }, null, true);
 
-    /// <summary>Records that the outcomes of these stations will never arrive.</summary>
-    public void GiveUp(Predicate<string> isSkipped)
+    /// <summary>Records that the absent outcomes will never arrive.</summary>
+    public void GiveUp()
     {
         foreach (ref var member in members.Expected.AsSpan())
         {
-            if (!member.IsAwaited || !isSkipped(member.Station)) continue;
+            if (!member.IsAwaited) continue;
             if (member.Reported == 0) member.Outcome = Outcome.Nothing;
             Count(ref member, 0, member.Announced - member.Reported);
         }
@@ -206,7 +209,9 @@ internal sealed class Batch(PendingBatch opening, string module)
         var deadlineMs = Math.Max(nowMs, WindowStartMs ?? nowMs) + configuration.DeadlineMs;
         if (!HasManifest) Begin(nowMs, deadlineMs);
         else if (!IsFinished && !isClosed) DeadlineMs = deadlineMs;
-        Wait = null;
+        // The responses so far do not cover this record. Late records must not postpone an explicit deadline, however.
+        if (isClosed && configuration.HasDeadline) Wait?.Outstanding = null;
+        else Wait = null;
         // The outcomes of a late record may have arrived before its manifest.
         foreach (var station in stations) PlanRevision(Announce(station, 1), nowMs);
     }

@@ -35,5 +35,5 @@ internal sealed class BatchWait(long id, RecordPlace[] places)
     public static long EndOfRound(long lengthMs, long nowMs) => nowMs - (nowMs % lengthMs) + lengthMs;
 
     public void OutcomeArrived(bool isLast, long nowMs) =>
-        (Outstanding, QuietMs, StalledMs, DueMs) = (null, 0, 0, Math.Min(DueMs, isLast ? nowMs : EndOfRound(RoundMs, nowMs)));
+        (Outstanding, QuietMs, DueMs) = (null, 0, Math.Min(DueMs, isLast ? nowMs : EndOfRound(RoundMs, nowMs)));
 }

@@ -542,10 +542,10 @@ internal sealed record BatchConfiguration
     public long LengthMs { get; init; }
     public long LatenessMs { get; init; }
 
-    /// <summary>The time after a batch's last record from which the batch is overdue. A window batch then closes.</summary>
+    /// <summary>The time after a batch's last record from which it may end without all outcomes. A window batch then closes.</summary>
     public long DeadlineMs { get; init; } = 5_000;
 
-    /// <summary>True if an overdue batch ends. Otherwise it waits for all calls except stragglers.</summary>
+    /// <summary>True if the batch ends at that time. Otherwise it waits for all calls except stragglers.</summary>
     public bool HasDeadline { get; init; }
 
     /// <summary>

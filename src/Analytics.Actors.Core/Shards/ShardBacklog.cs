@@ -50,6 +50,9 @@ internal sealed class ShardBacklog(
     /// <summary>True from the <see cref="Fullness"/> at which a single group of topics is paused.</summary>
     public bool IsNearLimit => Capacity(Fullness, Fullness) <= NearlyNothing;
 
+    /// <summary>Like <see cref="IsNearLimit"/>, but without the open batches.</summary>
+    public bool IsWorkNearLimit => Capacity(WorkShare, WorkShare) <= NearlyNothing;
+
     // Open batches may wait for forwarded events, so only this share limits those events.
     private double WorkShare => Math.Max(CallShare(calls.PendingCount + stationEvents, calls.InputBytes), BufferShare);
 

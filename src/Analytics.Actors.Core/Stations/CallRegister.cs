@@ -67,6 +67,9 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
 
     public int RunningCount { get; private set; }
 
+    /// <summary>When the latest attempt has ended, in ms; 0 if none has.</summary>
+    public long ReturnedMs { get; private set; }
+
     /// <summary>The pending calls of stations.</summary>
     public IEnumerable<(Station Station, Trigger Trigger)> OfStations =>
         from call in pending.Values where call.Owner is Station select ((Station)call.Owner, call.Trigger);
@@ -209,7 +212,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
         // The station was paused or forgotten during the call. The outcome is discarded, but the queue can be unblocked.
         if (FindRunning(call) is not var (owner, trigger)) return releases ? Released(call, nowMs) : null;
         Stop(trigger);
-        HasUnsavedProgress = true;
+        (HasUnsavedProgress, ReturnedMs) = (true, nowMs);
         if (!releases) stuck[call] = (owner, trigger.Module);
         if (MayRunIsolated(trigger)) isolatedOutcome = IsolatedOutcome.Unsaved;
         owner.CallReturned(trigger, outcome, releases, nowMs);

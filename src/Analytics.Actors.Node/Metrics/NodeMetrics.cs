@@ -66,7 +66,8 @@ internal sealed class NodeMetrics : IDisposable
             "Seconds from a module input to its final outcome, across all modules. Includes queueing, every attempt and the delays between retries.");
 
         batchSuccess = meter.CreateCounter<long>("batch_success_total", null, "Batches that completed and were uploaded.");
-        meter.CreateObservableCounter("batch_timeout_total", () => BatchesTimedOut, null, "Batches that ended without some outcomes, whether or not they were uploaded.");
+        meter.CreateObservableCounter("batch_timeout_total", () => BatchesTimedOut, null,
+            "Batches that ended without some outcomes, whether or not they were uploaded.");
         batchEmpty = meter.CreateCounter<long>("batch_empty_total", null, "Batches that ended without any result and were therefore not uploaded.");
         batchRevisions = meter.CreateCounter<long>("batch_revisions_total", null,
             "Batch revisions: additional uploads that carry late results or a part of a large upload.");

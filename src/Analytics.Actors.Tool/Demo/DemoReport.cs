@@ -149,7 +149,8 @@ internal sealed record DemoReport
             else Line($"              {module.Module}: {module.CalledStations:N0} of {module.ReadyStations:N0} ready stations");
         }
 
-        Line($"batches       {BatchesWhole:N0} of {BatchesCompleted + BatchesTimedOut:N0} whole, {BatchesTimedOut:N0} timed out, {Uploads:N0} uploads consumed");
+        var ended = BatchesCompleted + BatchesTimedOut;
+        Line($"batches       {BatchesWhole:N0} of {ended:N0} whole, {BatchesTimedOut:N0} timed out, {Uploads:N0} uploads consumed");
         Line($"dead letters  {DeadLetters:N0} consumed, {DeadLetterDifferences.Expected:N0} expected");
         Line($"warm-up       p50 {warmUp.P50} ms, p99 {warmUp.P99} ms, max {warmUp.Max} ms in the first {SteadyFromSecond} s");
         if (LatencyDetailsMs.Steady.Count == 0) Line($"latency       no uploads after the warm-up");

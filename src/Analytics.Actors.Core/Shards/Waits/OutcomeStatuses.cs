@@ -18,7 +18,7 @@ internal sealed class OutcomeStatuses(
     // A shard that has taken records of a partition within this time makes progress in that partition.
     private const long ReadingMs = 10_000;
 
-    // A backlog extends a deadline for a call of up to this duration, and keeps a window open for this long after its last record.
+    // A backlog extends no deadline after this time without progress, or for a call that has taken this long.
     private const long BacklogStalledMs = 35_000;
 
     // A batch that was opened this long after the last work on a backlog still belongs to it.
@@ -30,11 +30,11 @@ internal sealed class OutcomeStatuses(
     /// <summary>False while the shard does not know all its pending calls, or leaves them to the next owner.</summary>
     public bool IsReady => stations.IsScanned && !calls.IsClosed;
 
-    /// <summary>The pause after a search, which reads all pending calls.</summary>
-    public long PauseMs => Math.Min(calls.PendingCount / 25, BatchWait.RoundMs);
+    /// <summary>The pause after a search, which reads all pending calls and resident stations.</summary>
+    public long PauseMs => Math.Min((calls.PendingCount / 25) + (stations.Residents.Stations.Count / 100), BatchWait.RoundMs);
 
     // The calls behind code that never returns can fill the shard for good.
-    private bool IsBlocked => backlog.IsNearLimit && calls.Stuck.Any();
+    private bool IsBlocked => backlog.IsWorkNearLimit && calls.Stuck.Any();
 
     /// <summary>Returns the response to each request, in order.</summary>
     public List<OutcomeStatus> Find(IReadOnlyList<(int From, OutcomeStatusRequest Request)> requests, long nowMs)
@@ -66,7 +66,9 @@ internal sealed class OutcomeStatuses(
 
     /// <summary>Returns true if an outage or a backlog in this shard concerns a batch of this age.</summary>
     public bool IsCatchingUp(ModuleConfiguration module, long ageMs, long nowMs) =>
-        suspensions.Delays(module.Name, nowMs) || nowMs - ageMs <= outputs.Clocks.Of(module).BacklogMs + BacklogEndMs;
+        suspensions.Delays(module.Name, nowMs)
+        || (outputs.Clocks.Of(module).BacklogMs is var workedMs && nowMs - ageMs <= workedMs + BacklogEndMs
+            && nowMs - Math.Max(workedMs, calls.ReturnedMs) < BacklogStalledMs);
 
     /// <summary>Returns true if the shard has a backlog that may add stations to the module's windows.</summary>
     public bool HasUnreadRecords(ModuleConfiguration module, long nowMs) =>
@@ -88,17 +90,21 @@ internal sealed class OutcomeStatuses(
         Dictionary<BatchKey, (int Count, CallWait Wait)> found = [];
         foreach (var key in keys) found[key] = default;
         var forInput = IsBlocked ? OutcomeDelay.Stalled : OutcomeDelay.Input;
-        void Add(BatchKey key, Station station, Trigger? trigger)
+        void Add(BatchKey key, in CallWait wait)
         {
-            if (!found.TryGetValue(key, out var known)) return;
-            var wait = trigger is null ? new CallWait(forInput, 0, key.Module) : WaitOf(station, trigger, forInput, nowMs);
-            found[key] = (known.Count + 1, known.Count == 0 || known.Wait.Exceeds(wait) ? wait : known.Wait);
+            if (found.TryGetValue(key, out var known)) found[key] = (known.Count + 1, known.Count == 0 || known.Wait.Exceeds(wait) ? wait : known.Wait);
         }
 
         foreach (var (station, trigger) in calls.OfStations)
-            foreach (var batch in trigger.Batches) Add(new BatchKey(trigger.Module, batch.BatchId), station, trigger);
+        {
+            CallWait? wait = null;
+            foreach (var batch in trigger.Batches)
+                if (new BatchKey(trigger.Module, batch.BatchId) is var key && found.ContainsKey(key))
+                    Add(key, wait ??= WaitOf(station, trigger, forInput, nowMs));
+        }
+
         foreach (var station in stations.Residents.Stations.Values.Where(station => station.Slots.HasWaiting))
-            foreach (var (module, batch) in station.Slots.BatchesOf(null)) Add(new BatchKey(module, batch.BatchId), station, null);
+            foreach (var (module, batch) in station.Slots.BatchesOf(null)) Add(new BatchKey(module, batch.BatchId), new CallWait(forInput, 0, module));
         return found;
     }
 

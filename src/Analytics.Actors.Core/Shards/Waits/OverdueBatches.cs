@@ -45,7 +45,7 @@ internal sealed class OverdueBatches(
         var passedMs = Math.Max(0, wait.DueMs - wait.RoundStartMs);
         var (verdict, shard) = Judge(batch, module);
         wait.QuietMs += passedMs;
-        wait.StalledMs = verdict == Verdict.Wait || awaitsRecords ? 0 : wait.StalledMs + passedMs;
+        wait.StalledMs = verdict == Verdict.Wait || awaitsRecords || IsBeforeDeadline(batch) ? 0 : wait.StalledMs + passedMs;
         if (awaitsRecords) wait.Reason = (outputs.Shard.Value, unread);
         else if (wait.Responses.TryGetValue(shard, out var status)) wait.Reason = (shard, status ?? silent);
         var limitMs = LimitMsOf(batch, module, nowMs);
@@ -55,9 +55,10 @@ internal sealed class OverdueBatches(
             return;
         }
 
-        var lengthMs = BatchWait.RoundMs;
-        while (2 * lengthMs <= Math.Min(RoundMaxMs, Math.Min(wait.QuietMs, limitMs) / 8)) lengthMs *= 2;
-        (wait.RoundStartMs, wait.DueMs) = (nowMs, BatchWait.EndOfRound(lengthMs, nowMs));
+        wait.RoundStartMs = nowMs;
+        var (lengthMs, scaleMs) = (BatchWait.RoundMs, IsBeforeDeadline(batch) ? wait.QuietMs : Math.Min(wait.QuietMs, limitMs));
+        while (2 * lengthMs <= Math.Min(RoundMaxMs, scaleMs / 8)) lengthMs *= 2;
+        wait.DueMs = Math.Min(BatchWait.EndOfRound(lengthMs, nowMs), IsBeforeDeadline(batch) ? batch.DeadlineMs : long.MaxValue);
         wait.Responses.Clear();
         // One reason to wait is enough, so the shard that gave the last one is asked first.
         if (!awaitsRecords) Ask(batch, verdict == Verdict.Wait ? [shard] : OutstandingOf(batch).Keys, nowMs);
@@ -83,11 +84,14 @@ internal sealed class OverdueBatches(
         batches.Schedule(batch);
     }
 
+    private static bool IsBeforeDeadline(Batch batch) => batch.Wait!.RoundStartMs < batch.DeadlineMs;
+
     // Without a result, ending the batch would upload nothing, and would turn the results that follow into fragments.
     private static Verdict VerdictOf(OutcomeStatus status, Batch batch, BatchConfiguration configuration) => status.Delay switch
     {
         OutcomeDelay.Silent => Verdict.WaitUpToLimit,
         OutcomeDelay.Stalled when !status.ExtendsDeadline => Verdict.WaitUpToLimit,
+        _ when IsBeforeDeadline(batch) => Verdict.Wait,
         _ when configuration.HasDeadline => status.ExtendsDeadline ? Verdict.Wait : Verdict.End,
         OutcomeDelay.Skipped => Verdict.End,
         OutcomeDelay.Running or OutcomeDelay.Stuck when batch.ResultBytes > 0 && status.OwnMs >= Batch.StragglerMsFor(batch.SlowestMs) => Verdict.End,
@@ -134,14 +138,18 @@ internal sealed class OverdueBatches(
     {
         var responses = batch.Wait!.Responses;
         var station = batch.Expected.First(member => member.IsAwaited && ShardOf(member.Station) == shard).Station;
+        // A window with a deadline may have had late records since the requests.
+        var isSkipped = !(module.Batch.HasDeadline && batch.WindowStartMs is not null)
+            && OutstandingOf(batch).Keys.All(awaited => responses.GetValueOrDefault(awaited)?.Delay == OutcomeDelay.Skipped);
         var cause = responses.GetValueOrDefault(shard)?.Delay switch
         {
-            OutcomeDelay.Skipped => SplitCause.SkippedRecord,
+            OutcomeDelay.Skipped when isSkipped || !module.Batch.HasDeadline => SplitCause.SkippedRecord,
             _ when module.Batch.HasDeadline => SplitCause.Deadline,
             OutcomeDelay.Running or OutcomeDelay.Stuck => SplitCause.Straggler,
             _ => SplitCause.StalledShard,
         };
-        batch.GiveUp(absent => responses.GetValueOrDefault(ShardOf(absent))?.Delay == OutcomeDelay.Skipped);
+        // A batch that is retained for a straggler must also accept the other stations, whose shard may read the record after all.
+        if (isSkipped) batch.GiveUp();
         End(batch, module, cause, station, nowMs);
     }
 

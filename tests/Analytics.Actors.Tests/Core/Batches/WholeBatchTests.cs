@@ -190,6 +190,39 @@ public class WholeBatchTests
         Sizes(node).ShouldBe(Enumerable.Repeat(2, 100));
     }
 
+    [Theory]
+    [InlineData("\"record\"")]
+    [InlineData("""{ "deadline": "10min" }""")]
+    public void Batches_that_need_further_records_do_not_pause_reading(string batch)
+    {
+        var pipeline = With($$""" "m": { "topics": ["METERS", "PARAMS"], "onIncomplete": { "call": "5min" }, "batch": {{batch}} } """);
+        var node = Start(pipeline, settings => settings with { OpenBatchBytesMax = 30_000 });
+        for (var value = 0; value < 40; value++) node.Produce(Meters, Values(value, Near, Far));
+        node.Advance(30_000);
+        node.Events.OfType<BatchOpened>().Count().ShouldBe(40);
+    }
+
+    [Theory]
+    [InlineData("""{ "deadline": "5s" }""")]
+    [InlineData("""{ "deadline": "5s", "kind": "window", "length": "1s" }""")]
+    public void Further_outcomes_and_late_records_do_not_postpone_a_deadline_for_a_silent_shard(string batch)
+    {
+        var silent = batch.Contains("window", StringComparison.Ordinal) ? 1 - EventWindow.ShardOf(Meters, "m", 2) : FarShard.Value;
+        var stations = Enumerable.Range(0, 40).Select(number => $"S{number}").ToArray();
+        var node = Start(OneModule($"\"batch\": {batch}")).Hold("m");
+        node.Send(new ShardsLost([new ShardId(silent)]));
+        node.Produce(Meters, Values(1, stations), timestampMs: StartMs - 2_000);
+        node.Produce(Meters, Values(2, "newer"));
+        for (var second = 0; second < 8; second++)
+        {
+            node.Complete("m", node.WaitingCalls[0].Station, Result("{}"));
+            node.Produce(Meters, Values(3, $"late{second}"), timestampMs: StartMs - 2_000);
+            node.Advance(1_000);
+        }
+
+        Sizes(node).ShouldNotBeEmpty();
+    }
+
     private static CoreNode Start(string pipeline, Func<ShardSettings, ShardSettings>? adjust = null) =>
         new CoreNode(pipeline, new CoreNodeOptions { Shards = 2, QueuesHeldCalls = true, Adjust = adjust ?? (settings => settings) })
             .Module("m", call => call.Station == Far ? null : Result("{}"));
