@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
@@ -17,6 +18,9 @@ internal sealed record RecomputeRequest(
 
     /// <summary>The versions of the modules in the cluster. Empty unless the cluster has deployed code.</summary>
     public IReadOnlyDictionary<string, string> DeployedVersions { get; init; } = new Dictionary<string, string>();
+
+    /// <summary>The size above which an upload is divided.</summary>
+    public int UploadBytesMax { get; init; } = int.MaxValue;
 }
 
 /// <summary>Collects the uploads of one module and time range from an offline run.</summary>
@@ -24,6 +28,12 @@ internal sealed class RecomputeObserver(RecomputeRequest request, PastCalls call
 {
     // The number of uploads that each station has had at its latest time.
     private readonly Dictionary<string, (long TimeMs, int Count)> latest = new(StringComparer.Ordinal);
+
+    // The number of revisions that the division of earlier uploads has added to each batch.
+    private readonly Dictionary<string, int> addedRevisions = new(StringComparer.Ordinal);
+
+    /// <summary>A batch that exceeds the largest record of an offline run, or null. It cannot be passed to a handler as a whole.</summary>
+    public string? DividedBatch { get; private set; }
 
     public long Results { get; private set; }
     public long CallsWithoutResult { get; private set; }
@@ -56,6 +66,7 @@ internal sealed class RecomputeObserver(RecomputeRequest request, PastCalls call
     {
         if (runner.NowMs < request.SinceMs) return;
         if (happened is Uploaded uploaded && uploaded.Topic == request.Module.OutputTopic) Add(uploaded, runner.NowMs);
+        if (happened is UploadDivided divided && divided.Module == request.Name) DividedBatch = divided.BatchId;
         if (happened is not CallEnded { IsFinal: true } ended || ended.Module != request.Name || ended.Reason == PastCalls.Skipped.Reason)
             return;
         if (ended.Outcome == CallOutcomeKind.Nothing)
@@ -82,8 +93,18 @@ internal sealed class RecomputeObserver(RecomputeRequest request, PastCalls call
         var json = upload.Write(new UploadChanges(request.Station, renamed, request.PipelineVersion));
         var lacksStations = request.Station is not null && (upload.Revision > 1 || upload.Outcomes().Skip(1).Any());
         var isComplete = uploaded.Revision is { IsComplete: true } && !lacksStations;
-        uploads.Add(new SpooledUpload(renamed ?? upload.BatchHeader ?? TimeId(upload.Key, nowMs), json, isComplete));
+        var spooledId = renamed ?? upload.BatchHeader ?? TimeId(upload.Key, nowMs);
+        var parts = Divide(spooledId, json, upload.Revision);
+        foreach (var part in parts) uploads.Add(new SpooledUpload(spooledId, part, isComplete && part == parts[^1]));
         Results += request.Station is null ? upload.ResultCount : Math.Min(1, upload.ResultCount);
+    }
+
+    private List<byte[]> Divide(string id, byte[] json, int revision)
+    {
+        var (added, bytesMax) = (addedRevisions.GetValueOrDefault(id), request.UploadBytesMax - (2 * Encoding.UTF8.GetByteCount(id)));
+        if ((added == 0 && json.Length <= bytesMax) || UploadDivider.Read(json)?.Divide(bytesMax, revision + added) is not [_, ..] parts) return [json];
+        addedRevisions[id] = added + parts.Count - 1;
+        return parts.ConvertAll(part => part.Value);
     }
 
     // The time alone is not unique, because a station can have several records per millisecond.

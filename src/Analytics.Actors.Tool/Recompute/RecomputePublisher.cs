@@ -18,7 +18,7 @@ internal sealed class RecomputePublisher(KafkaTarget target, RecomputeRequest re
     private const int InFlightMax = 2_000, InFlightBytesMax = 16 * 1024 * 1024, BatchBytesMax = 1_000_000;
 
     // Covers the headers that only recomputed uploads have.
-    private const int HeaderBytes = 64, MarkBytes = 72;
+    private const int HeaderBytes = 64, MarkBytes = 72, RevisionBytes = 10;
 
     // An upload is written after its record has arrived, but the clocks of producers and nodes differ.
     private const long ClockMarginMs = 24 * 3_600_000;
@@ -36,6 +36,9 @@ internal sealed class RecomputePublisher(KafkaTarget target, RecomputeRequest re
     public int TooLarge { get; private set; }
 
     public RecomputeHandler? Handler => handler;
+
+    /// <summary>The size limit of the uploads to publish, which get a longer revision number. A handler receives whole batches.</summary>
+    public int SpooledBytesMax => handler is null ? uploadBytesMax - RevisionBytes : int.MaxValue;
 
     private string Topic => request.Module.OutputTopic;
 

@@ -92,7 +92,14 @@ internal sealed class RecomputeCommand
         if (publisher is not null) await publisher.PrepareAsync(cancellation).ConfigureAwait(false);
 
         using var uploads = SpooledUpload.NewSpool();
+        request = request with { UploadBytesMax = publisher?.SpooledBytesMax ?? int.MaxValue };
         var run = await Recomputation.RunAsync(request, source, target.Code, uploads, error, cancellation).ConfigureAwait(false);
+        if (handler is not null && run.DividedBatch is { } large)
+        {
+            throw new BadArgumentsException($"--with-handler: Batch {Tables.Visible(large)} is too large to pass to the handler as a whole. "
+                + "Nothing was written. Choose a range without that batch.");
+        }
+
         var computed = $"{Count(run.Results, "result")} of {request.Name} in {Count(uploads.Count, "upload")}";
         if (uploads.Count == 0)
         {
