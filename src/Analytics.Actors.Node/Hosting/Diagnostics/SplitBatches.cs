@@ -19,6 +19,8 @@ internal sealed class SplitBatches(TimeProvider time)
         lock (gate)
         {
             var before = entries.GetValueOrDefault((module, cause)) is { } known && now - known.Last < ShownFor ? known : null;
+            // A part of an upload can be divided again.
+            if (before?.BatchId == batchId) return;
             entries[(module, cause)] = new Entry((before?.Count ?? 0) + 1, before?.First ?? now, now, batchId, subject);
         }
     }
@@ -48,7 +50,7 @@ internal sealed class SplitBatches(TimeProvider time)
         SplitCause.StalledShard => $"The shard of station {subject} had no owner or made no progress for batch.retention. Run: analytics sources",
         SplitCause.SkippedRecord => $"The shard of station {subject} skipped the record after a gap or a change of its position. "
             + "To restore the results, use analytics recompute.",
-        SplitCause.Size => $"The upload was too large for one record. Return smaller results, or raise max.message.bytes of {subject} and maxRecordBytes.",
+        SplitCause.Size => $"The upload was too large for one record. Return smaller results, or raise max.message.bytes of {subject}, up to maxRecordBytes.",
         _ => "The module was removed.",
     };
 

@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Batches;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Shards;
 
@@ -14,14 +15,15 @@ internal static class SlowModules
     /// <summary>Returns the number of queued calls of each module, and their longest excessive wait or 0. Runs on the thread of the shard's executor.</summary>
     public static List<(string Module, int Calls, long WaitMs)> Sample(Shard shard, long nowMs)
     {
-        var stuck = shard.Calls.Stuck.ToHashSet();
+        // More workers would not help a call that waits for a slow, failing or hanging call of its own station.
+        var blocked = shard.Calls.OfStations.Where(call => call.Trigger is { Failures: > 0 } or { Times.RunningMs: >= Batch.StragglerMinMs })
+            .Select(call => (call.Station.Id, call.Trigger.Module)).Concat(shard.Calls.Stuck).ToHashSet();
         return
         [
             .. from call in shard.Calls.Pending
                let trigger = call.Trigger
-               // Slow, failing and hanging calls have their own warnings, and so do outages.
                where trigger is { Failures: 0, Times: null or { RunningMs: 0 } } && !shard.Calls.Modules.Delayed.Contains(trigger.Module)
-                   && !stuck.Contains((call.Owner.Id, trigger.Module))
+                   && !blocked.Contains((call.Owner.Id, trigger.Module))
                let waitMs = nowMs - call.Owner.InputMsOf(trigger)
                where waitMs is not null
                let limitMs = nowMs - trigger.Captured?.TimeMs >= LagMaxMs ? BacklogQueuedMaxMs : QueuedMaxMs
@@ -36,5 +38,5 @@ internal static class SlowModules
         where own.Any(shard => shard.WaitMs > 0)
         select $"Module {module.Name} cannot keep up, which delays its uploads. Queued calls: {own.Sum(shard => shard.Calls)}, the oldest for "
             + $"{own.Max(shard => shard.WaitMs) / 1000} s. If this lasts, raise pools.{module.Pool}, add a node, or "
-            + (module.HandlerOf is null ? "set \"coalesce\": \"latest\"." : "make the handler faster.");
+            + (module is { HandlerOf: null, Span: null, Coalesce: CoalescePolicy.Every } ? "set \"coalesce\": \"latest\"." : "make the code faster.");
 }

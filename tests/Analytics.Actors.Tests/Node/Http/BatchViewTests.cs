@@ -5,7 +5,6 @@ using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Http.Monitoring;
 using Analytics.Actors.Tests.Core;
 using Microsoft.Extensions.Logging.Abstractions;
-using Microsoft.Extensions.Time.Testing;
 using static Analytics.Actors.Tests.Core.CoreNode;
 using static Analytics.Actors.Tests.Core.SmallPipelines;
 
@@ -82,6 +81,7 @@ public class BatchViewTests
     {
         var node = new CoreNode(OneModule(), new CoreNodeOptions { QueuesHeldCalls = isQueued }).Hold("m");
         node.Produce(Meters, Values(1, "S1", "S2"));
+        node.Produce(Meters, Values(2, "S1", "S2"));
         node.Advance(waitMs);
         SlowModules.Warnings(SlowModules.Sample(node.Shard, node.NowMs), node.Settings.Pipeline)
             .Count(text => text.Contains("raise pools.default", StringComparison.Ordinal)).ShouldBe(warnings);
