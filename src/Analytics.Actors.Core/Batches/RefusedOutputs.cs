@@ -56,6 +56,8 @@ internal sealed class RefusedOutputs(ShardOutputs outputs, BatchRegister batches
     private bool TryDivide(BatchUpload upload, TopicPartition destination, long nowMs)
     {
         if (UploadDivider.Read(upload.Value) is not { } divider || divider is { CanShrink: false, ResultCount: 0 }) return false;
+        // Only the brokers know whether a result fits, so a result fails only after they have rejected it alone.
+        var bytesMax = divider.CanShrink ? outputs.Settings.UploadBytesMax(upload.Topic) : 0;
         var batch = batches.Finished.GetValueOrDefault(new BatchKey(divider.Module, upload.BatchId));
         var key = KeyValuePair.Create(Header.Batch, upload.BatchId);
         if (outputs.Outbox.PendingFor(destination.Equals).LastOrDefault(entry => entry.Headers.Contains(key)) is { } last && BatchUpload.Of(last) is { } later)
@@ -63,12 +65,12 @@ internal sealed class RefusedOutputs(ShardOutputs outputs, BatchRegister batches
             // The parts must follow the later revisions. In a window, they would then replace the newer results of their stations.
             if (outputs.Settings.Pipeline.Modules.GetValueOrDefault(divider.Module)?.Batch.Kind != BatchKind.Record) return false;
             upload = upload with { Revision = later.Revision with { Number = later.Revision.Number + 1 } };
+            if (UploadDivider.Read(later.Value) is { } newer) divider.Follow(newer);
         }
 
         var (size, knownMax) = (upload.Value.Length, outputs.Settings.UncompressedBytesMax(upload.Topic));
         // If the known limit does not explain the rejection, each further rejection halves the size, down to a single result.
-        var (partBytes, bytesMax) = size > knownMax ? (knownMax, knownMax)
-            : (size > ShardSettings.BrokerDefaultBytes ? ShardSettings.BrokerDefaultBytes : size / 2, divider.CanShrink ? int.MaxValue : 0);
+        var partBytes = size > knownMax ? knownMax : size > ShardSettings.BrokerDefaultBytes ? ShardSettings.BrokerDefaultBytes : size / 2;
         var (_, revision) = upload.SendParts(divider, partBytes, bytesMax, outputs, nowMs);
         if (batch is not null) batches.SetRevision(batch, revision);
         return true;

@@ -1,7 +1,6 @@
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Fetching;
 using Analytics.Actors.Core.Outputs;
-using Analytics.Actors.Core.Positions;
 using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;

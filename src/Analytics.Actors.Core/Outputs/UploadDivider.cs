@@ -16,8 +16,11 @@ internal sealed class UploadDivider
     private static readonly JsonDocumentOptions Deep = new() { MaxDepth = 128 };
 
     private readonly JsonElement upload;
-    private readonly List<Item> items = [];
-    private readonly List<JsonElement> missing;
+    private List<Item> items = [];
+    private List<JsonElement> missing;
+
+    // The missing stations of an upload that is itself a part without a list.
+    private int unlisted;
 
     // The fields that have an entry for some stations.
     private readonly Dictionary<string, Dictionary<string, JsonElement>> maps = [];
@@ -37,6 +40,7 @@ internal sealed class UploadDivider
 
         items.AddRange(upload.GetProperty("failed").EnumerateArray().Select(Failed));
         missing = [.. upload.GetProperty("missing").EnumerateArray()];
+        unlisted = upload.TryGetProperty("missing_count", out var count) ? count.GetInt32() : 0;
         fixedBytes = Write([], [], 0, 0).Length + SlackBytes;
     }
 
@@ -55,11 +59,14 @@ internal sealed class UploadDivider
             var divider = new UploadDivider(upload, upload.TryGetProperty("results", out var legacy) ? legacy : upload.GetProperty("stations"));
             return divider.Module is not null && divider.items.TrueForAll(item => item.Station.ValueKind == JsonValueKind.String) ? divider : null;
         }
-        catch (Exception other) when (other is JsonException or KeyNotFoundException or InvalidOperationException or ArgumentException)
+        catch (Exception other) when (other is JsonException or KeyNotFoundException or InvalidOperationException or ArgumentException or FormatException)
         {
             return null;
         }
     }
+
+    /// <summary>Takes the missing stations from a later revision, which the parts must follow.</summary>
+    public void Follow(UploadDivider later) => (missing, unlisted) = (later.missing, later.unlisted);
 
     /// <summary>Lists the stations as failed whose results fit into no upload of this size, and returns those results.</summary>
     public List<(string Station, byte[] Result)> FailOversized(int bytesMax)
@@ -80,6 +87,8 @@ internal sealed class UploadDivider
     {
         List<(byte[], int, int)> parts = [];
         var freeBytes = bytesMax - fixedBytes;
+        // The brokers may reject a part that exceeds the size. Only the last part can then be replaced without a gap in the revisions.
+        items = [.. items.OrderBy(item => item.Bytes > freeBytes)];
         var listBytes = missing.Sum(SizeOf) + items.Sum(item => SizeOf(item.Station));
         for (int from = 0, end; from < items.Count; from = end)
         {
@@ -95,9 +104,9 @@ internal sealed class UploadDivider
             }
 
             var own = items[from..end];
-            var listed = bytes + listBytes <= freeBytes ? items[end..].Select(item => item.Station).Concat(missing).ToList() : [];
+            var listed = unlisted == 0 && bytes + listBytes <= freeBytes ? items[end..].Select(item => item.Station).Concat(missing).ToList() : [];
             var results = own.Count(item => item.Result is not null);
-            parts.Add((Write(own, listed, items.Count - end + missing.Count, firstRevision + parts.Count), results, own.Count - results));
+            parts.Add((Write(own, listed, items.Count - end + missing.Count + unlisted, firstRevision + parts.Count), results, own.Count - results));
         }
 
         return parts;
@@ -143,8 +152,6 @@ internal sealed class UploadDivider
             }
         }
 
-        // The upload may itself be a part that lacks its list.
-        if (upload.TryGetProperty("missing_count", out var earlier)) missingCount += earlier.GetInt32() - missing.Count;
         if (missingCount > listed.Count) json.Add(",\"missing_count\":"u8).AddNumber(missingCount);
         return json.Add("}"u8).ToArray();
     }

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Text;
-using System.Text.Json;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Transactions;
 using Analytics.Actors.Integration.Faults;

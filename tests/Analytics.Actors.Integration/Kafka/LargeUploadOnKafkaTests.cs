@@ -46,7 +46,9 @@ public sealed class LargeUploadOnKafkaTests(SharedKafka kafka)
             [.. cluster.Reader.Records.Where(record => record.Topic == topic).DistinctBy(record => record.Origin).Select(record => JsonElement.Parse(record.Value))];
 
         await records.WaitUploadedAsync((await records.SendOneAsync(0, stations: 30)).Numbers.Except([7]));
-        Read(Cluster.Evaluation).Select(upload => $"{upload.GetProperty("revision")} {upload.GetProperty("failed")}").ShouldBe(["1 [\"station-7\"]", "2 []", "3 []"]);
+        await Wait.UntilAsync(() => Read(Cluster.Evaluation).Exists(upload => $"{upload.GetProperty("failed")}" == """["station-7"]"""), Limit, cluster.State);
+        Read(Cluster.Evaluation).Where(upload => upload.GetProperty("station_count").GetInt32() > 0).Select(upload => upload.GetProperty("revision").GetInt32())
+            .ShouldBe([1, 2, 3]);
         await Wait.UntilAsync(() => Read(Cluster.DeadLetters).Count == 2, Limit, cluster.State);
         var ids = Read(Cluster.DeadLetters).ToDictionary(one => $"{one.GetProperty("reason")}", one => one.GetProperty("id"));
         ids.Keys.ShouldBe(["upload-too-large", reason], ignoreOrder: true);

@@ -11,7 +11,7 @@ internal sealed class TopicLimits(NodeContext context, CurrentSettings settings,
 
     private long? refreshedAt;
 
-    /// <summary>Each request opens connections to the brokers, so a node whose uploads have all fit sends none.</summary>
+    /// <summary>Each request opens connections to the brokers, so a node sends none until an output may have been too large.</summary>
     public Task RefreshIfDueAsync()
     {
         if (!context.Observer.HasLargeOutputs || (refreshedAt is { } last && time.GetElapsedTime(last) < Interval)) return Task.CompletedTask;
@@ -21,7 +21,10 @@ internal sealed class TopicLimits(NodeContext context, CurrentSettings settings,
 
     public async Task RefreshAsync()
     {
-        if (settings.Value.TopicBytesMax.Keys.ToList() is not [_, ..] topics) return;
+        var current = settings.Value;
+        List<string> topics =
+            [.. current.PartitionCounts.Keys.Where(topic => context.OutputTopics.IsWritten(topic, current.Pipeline)).Except(context.MissingTopics.All.Keys)];
+        if (topics.Count == 0) return;
         try
         {
             if (await context.OutputTopics.ReadSizeLimitsAsync(topics).ConfigureAwait(false) is { Count: > 0 } limits) shards.Post(new TopicLimitsSeen(limits));

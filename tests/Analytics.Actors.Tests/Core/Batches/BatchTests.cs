@@ -3,7 +3,6 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Tests.Core.Pipeline;
 using Google.Protobuf;
 using static Analytics.Actors.Tests.Core.CoreNode;

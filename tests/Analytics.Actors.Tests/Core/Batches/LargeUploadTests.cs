@@ -36,6 +36,8 @@ public class LargeUploadTests
             });
             node.Produce(Meters, Values(1, [.. sizes.Keys]));
 
+            // A part that the broker rejects moves behind the later parts.
+            var mayReorder = limit == "unknown" || (limit == "compressed" && sizes.Values.Count(size => size > Limit) > 1);
             List<string> results = [], failed = [];
             var uploads = node.Uploads("m");
             foreach (var upload in uploads)
@@ -45,7 +47,7 @@ public class LargeUploadTests
                 foreach (var station in own) ((string)(upload["versions"]?[station] ?? upload["version"])!).ShouldBe($"v{sizes[station]}");
                 results.AddRange(own);
                 failed.AddRange(BatchTests.Texts(upload["failed"]));
-                if (limit != "unknown") MissingIn(upload).ShouldBe(sizes.Count - results.Count - failed.Count);
+                if (!mayReorder) MissingIn(upload).ShouldBe(sizes.Count - results.Count - failed.Count);
             }
 
             results.Order().ShouldBe(sizes.Keys.Where(station => sizes[station] is > 0 and < Limit).Order());
@@ -54,9 +56,10 @@ public class LargeUploadTests
             var revisions = uploads.Select(upload => (int)upload["revision"]!).ToList();
             revisions.ShouldBe(revisions.Distinct().Order());
             Headers(node)[^1].ShouldEndWith("true");
-            if (limit == "unknown") continue;
+            MissingIn(uploads[^1]).ShouldBe(sizes.Values.Count(size => size == 0));
+            if (mayReorder) continue;
             Headers(node).ShouldBe(Enumerable.Range(1, uploads.Count).Select(number => $"{number} {(number == uploads.Count ? "true" : "false")}"));
-            uploads.Count.ShouldBeLessThanOrEqualTo(1 + (node.Logs(Output).Sum(entry => entry.Value.Length) / (Limit / 2)));
+            uploads.Count.ShouldBeLessThanOrEqualTo(2 + (node.Logs(Output).Sum(entry => entry.Value.Length) / (Limit / 2)));
         }
     }
 
@@ -74,13 +77,16 @@ public class LargeUploadTests
         Headers(node).ShouldBe(["1 false", "2 false", "3 true"]);
     }
 
-    [Fact]
-    public void An_upload_that_fits_after_compression_stays_whole()
+    [Theory]
+    [InlineData(20_000, "1 true")]
+    [InlineData(10_000, "1 false", "2 true")]
+    public void Uploads_and_results_that_fit_after_compression_stay_whole(int fittingBytes, params string[] headers)
     {
         var node = Start("compressed").Module("m", _ => Sized(9_000));
-        node.MessageBytesMax = int.MaxValue;
+        node.MessageBytesMax = fittingBytes;
         node.Produce(Meters, Values(1, "S1", "S2"));
-        Headers(node).ShouldBe(["1 true"]);
+        Headers(node).ShouldBe(headers);
+        node.DeadLetters.ShouldBeEmpty();
     }
 
     [Theory]
