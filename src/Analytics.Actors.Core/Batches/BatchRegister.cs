@@ -189,7 +189,8 @@ internal sealed class BatchRegister(
 
         if (batch.IsFinished) AfterLate(batch, module, nowMs);
         else if (IsComplete(batch, module)) End(batch, module, null, nowMs);
-        else Schedule(batch);
+        // The weight is an estimate, so most outcomes need not update it.
+        else if (batch.Wait is not null || batch.ResultBytes > batch.Weight) Schedule(batch);
     }
 
     /// <summary>Reviews the overdue batches, uploads due revisions, and removes batches whose retention has ended.</summary>

@@ -396,8 +396,8 @@ internal sealed class Shard
         stations.FireTimers(nowMs);
         cursors.TimePassed(nowMs);
         Suspensions.TimePassed(nowMs);
-        Batches.TimePassed(overdue.Review, nowMs);
-        exchange.RespondIfDue(overdue.Receive, nowMs);
+        if (Batches.NextDueMs <= nowMs) Batches.TimePassed(overdue.Review, nowMs);
+        if (exchange.NextDueMs <= nowMs) exchange.Respond(overdue.Receive, nowMs);
         Handlers.StartDue(nowMs);
         if (nowMs - sweptMs < SweepIntervalMs) return;
         sweptMs = nowMs;

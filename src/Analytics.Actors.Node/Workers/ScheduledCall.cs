@@ -16,22 +16,17 @@ internal readonly record struct CallReport(CallOutcome? Outcome, TimeSpan Took, 
 /// </summary>
 /// <remarks>The executor's lock guards this object and is held while a timeout is reported, so the report that the code has returned never comes
 /// first.</remarks>
-internal class ScheduledCall(ModuleCall moduleCall, Action<ModuleCall, CallReport> onReport, CallGroup? group = null) : IQueuedCall
+internal class ScheduledCall(ModuleCall moduleCall, Action<ModuleCall, CallReport> onReport, CallGroup? group = null) : QueuedCall(moduleCall)
 {
     // 0 while it waits.
     private long begunAt;
     private Activity? activity;
-
-    /// <summary>For a group, this is its first call, which supplies the timeout.</summary>
-    public ModuleCall Call => moduleCall;
 
     /// <summary>The calls that this call of a vectorized module serves, or null for the call of one station.</summary>
     public CallGroup? Group => group;
 
     /// <summary>The calls that status and metrics count for this call. A group that has timed out counts once, because its calls may run elsewhere.</summary>
     public IEnumerable<ScheduledCall> Counted => Group is null || IsTimedOut ? [this] : Group.Calls;
-
-    public long Arrival { get; set; }
 
     /// <summary>The code that runs the call on a thread.</summary>
     public IModule? Code { get; set; }
@@ -46,10 +41,10 @@ internal class ScheduledCall(ModuleCall moduleCall, Action<ModuleCall, CallRepor
     public TimeSpan Elapsed(TimeProvider time) => begunAt is not 0 and var since ? time.GetElapsedTime(since) : TimeSpan.Zero;
 
     /// <summary>Returns how long the code has run past its timeout. The value is negative before the timeout.</summary>
-    public TimeSpan Overdue(TimeProvider time) => Elapsed(time) - TimeSpan.FromMilliseconds(moduleCall.Module.CallTimeoutMs);
+    public TimeSpan Overdue(TimeProvider time) => Elapsed(time) - TimeSpan.FromMilliseconds(Call.Module.CallTimeoutMs);
 
     // The first identity hash of an object is slow.
-    public override int GetHashCode() => SameCall.HashOf(moduleCall);
+    public override int GetHashCode() => SameCall.HashOf(Call);
 
     public void Begin(TimeProvider time)
     {
@@ -60,10 +55,10 @@ internal class ScheduledCall(ModuleCall moduleCall, Action<ModuleCall, CallRepor
 
     /// <summary>Marks the call if it is not wanted, and returns <see cref="IsDropped"/>. A group is wanted as long as one of its calls is.</summary>
     public bool Drop(Predicate<ModuleCall> unwanted) =>
-        IsDropped |= Group is null ? unwanted(moduleCall) : Group.Calls.Count(call => call.Drop(unwanted)) == Group.Calls.Count;
+        IsDropped |= Group is null ? unwanted(Call) : Group.Calls.Count(call => call.Drop(unwanted)) == Group.Calls.Count;
 
     /// <summary>Starts the call's span, if the call is traced, when the call is dispatched. An earlier run that produced no outcome is not reported.</summary>
-    public Activity? Trace() => Group is null ? activity = Traces.BeginCall(moduleCall) : Group.Trace();
+    public Activity? Trace() => Group is null ? activity = Traces.BeginCall(Call) : Group.Trace();
 
     /// <summary>Resets the call to the queued state, so that it can run again.</summary>
     public void Requeue() => begunAt = 0;
@@ -81,20 +76,20 @@ internal class ScheduledCall(ModuleCall moduleCall, Action<ModuleCall, CallRepor
     public void ReportTimeout(TimeSpan ran)
     {
         IsTimedOut = true;
-        onReport(moduleCall, Timed(new CallOutcome(CallOutcomeKind.Timeout, default, $"timed out after {moduleCall.Module.CallTimeoutMs} ms"), ran, false));
+        onReport(Call, Timed(new CallOutcome(CallOutcomeKind.Timeout, default, $"timed out after {Call.Module.CallTimeoutMs} ms"), ran, false));
     }
 
     /// <summary>Reports that the call's code has stopped or will never run.</summary>
     /// <param name="ran">How long the code ran.</param>
     public void End(in CallOutcome outcome, TimeSpan ran)
     {
-        onReport(moduleCall, IsTimedOut ? new CallReport(null, ran, true) : Timed(outcome, ran, true));
+        onReport(Call, IsTimedOut ? new CallReport(null, ran, true) : Timed(outcome, ran, true));
     }
 
     // The duration is capped at the call timeout, so that a suspended process does not count as busy for longer.
     private CallReport Timed(in CallOutcome outcome, TimeSpan ran, bool isReleased)
     {
         if (activity is not null) Traces.EndCall(activity, outcome);
-        return new(outcome with { DurationUs = (long)Math.Min(ran.TotalMicroseconds, moduleCall.Module.CallTimeoutMs * 1_000.0) }, ran, isReleased);
+        return new(outcome with { DurationUs = (long)Math.Min(ran.TotalMicroseconds, Call.Module.CallTimeoutMs * 1_000.0) }, ran, isReleased);
     }
 }

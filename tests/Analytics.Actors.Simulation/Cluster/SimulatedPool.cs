@@ -12,17 +12,12 @@ internal sealed class SimulatedPool : ISupervisorHost
     private readonly IPooledModules run;
     private readonly OrderedChannel messages;
     private readonly int workers;
-    private readonly Dictionary<string, CallQueue<Queued>> queues = [];
+    private readonly Dictionary<string, CallQueue<QueuedCall>> queues = [];
     private readonly List<ModuleCall> running = [];
 
     // The time of each module's last reload, and whether a call that started afterwards has failed or succeeded.
     private readonly Dictionary<string, (long SinceMs, bool HasFailed, bool HasWorked)> codes = [];
     private long wakeMs = long.MaxValue;
-
-    private sealed record Queued(ModuleCall Call) : IQueuedCall
-    {
-        public long Arrival { get; set; }
-    }
 
     public SimulatedPool(SimulatedProcess process, IPooledModules run)
     {
@@ -92,7 +87,7 @@ internal sealed class SimulatedPool : ISupervisorHost
     private void Enqueue(ModuleCall call)
     {
         queues.TryAdd(call.Module.Name, new());
-        queues[call.Module.Name].Add(new Queued(call));
+        queues[call.Module.Name].Add(new QueuedCall(call));
         Dispatch();
     }
 

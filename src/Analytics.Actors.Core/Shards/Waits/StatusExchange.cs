@@ -24,9 +24,8 @@ internal sealed class StatusExchange(ShardId own, OutcomeStatuses statuses, Shar
     public void Receive(int from, OutcomeStatusRequest request) => requests[(from, request.Wait)] = request;
 
     /// <param name="receive">Takes the responses to this shard's own requests.</param>
-    public void RespondIfDue(Action<int, OutcomeStatus, long> receive, long nowMs)
+    public void Respond(Action<int, OutcomeStatus, long> receive, long nowMs)
     {
-        if (!(NextDueMs <= nowMs)) return;
         List<(int From, OutcomeStatusRequest Request)> taken = [.. requests.Select(pair => (pair.Key.From, pair.Value))];
         requests.Clear();
         pausedUntilMs = nowMs + statuses.PauseMs;

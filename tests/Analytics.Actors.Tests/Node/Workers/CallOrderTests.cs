@@ -39,6 +39,21 @@ public class CallOrderTests
         Sites().ShouldBe("FFFLLL");
     }
 
+    [Fact]
+    public void Returned_and_remaining_calls_keep_their_order()
+    {
+        Produce(Meters, 'A', 6, 0);
+        var (queue, calls) = (new CallQueue<QueuedCall>(), node.Calls.ConvertAll(seen => new QueuedCall(seen.Call)));
+        calls[..5].ForEach(queue.Add);
+        var (first, second) = (queue.Take()!, queue.Take()!);
+        queue.Add(second);
+        queue.Peek().ShouldBe(second);
+        queue.RemoveAll(calls[3].Equals).ShouldBe([calls[3]]);
+        queue.Add(calls[5]);
+        queue.Add(first);
+        calls.ConvertAll(_ => calls.IndexOf(queue.Take()!)).ShouldBe([0, 1, 2, 4, 5, -1]);
+    }
+
     private void Produce(string topic, char site, int stations, long ageMs, int partition = 0) => node.Produce(
         topic, Values(1, [.. Enumerable.Range(0, stations).Select(number => $"{site}{number}")]).Replace("\"value", "\"capacity\":1,\"value", StringComparison.Ordinal),
         partition, node.NowMs - ageMs);
