@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
 using Google.Protobuf;
 
@@ -26,7 +27,7 @@ internal sealed class OutcomeRouter(ShardSettings settings, ShardOutputs outputs
     public bool IsTooLarge(ReadOnlyMemory<byte> result) =>
         result.Length > settings.EnvelopeBytesMax && result.Length > settings.RecordBytesMax - 4096;
 
-    /// <summary>Delivers one outcome to its batch. A result that is too large to send becomes an error.</summary>
+    /// <summary>Delivers one outcome to its batch. A result that is too large to send becomes an error and a dead letter.</summary>
     public void Route(
         string station, string module, in PendingBatch pending, Outcome outcome, ReadOnlyMemory<byte> result, string reason,
         int attempt, long nowMs,
@@ -36,6 +37,8 @@ internal sealed class OutcomeRouter(ShardSettings settings, ShardOutputs outputs
         {
             outcome = Outcome.Error;
             reason = $"the result is {result.Length} bytes, which exceeds the limit of {settings.RecordBytesMax - 4096} bytes (maxRecordBytes)";
+            var rejection = new Rejection(DeadLetter.UploadTooLarge, $"Module {module}, batch {pending.BatchId}: {reason}. Return a smaller result.");
+            outputs.Reject(DeadLetter.Of(pending.Source, pending.Offset, 0, station, rejection, result, nowMs));
             result = default;
         }
 

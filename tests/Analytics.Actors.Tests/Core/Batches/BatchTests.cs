@@ -366,6 +366,7 @@ public class BatchTests
             .Module("m", call => Result("""{"x":""" + new string('1', call.Station == "S1" ? 4_000 : 10) + "}"));
         node.Produce(Meters, Values(1, "S1", "S2"));
         Texts(node.Upload("m")["failed"]).ShouldBe(["S1"]);
+        node.DeadLetterReasons.ShouldBe(["upload-too-large"]);
     }
 
     internal static IEnumerable<string> StationIds(JsonObject upload) => upload["stations"]!.AsArray().Select(item => (string)item!["station_id"]!);
