@@ -167,7 +167,7 @@ internal sealed record DemoReport
         Kind("events", LatencyDetailsMs.Events);
         Kind("charging orders, from window close", LatencyDetailsMs.Orders);
         Kind("dependent modules", LatencyDetailsMs.Chained);
-        Kind("timed-out batches", LatencyDetailsMs.Deadline);
+        Kind("revisions, and slow batches with missing stations", LatencyDetailsMs.Deadline);
         Kind("calls with incomplete input", LatencyDetailsMs.Incomplete);
         return text.Append(Checked()).ToString();
 

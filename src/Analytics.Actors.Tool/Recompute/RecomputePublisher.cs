@@ -175,5 +175,5 @@ internal sealed class RecomputePublisher(KafkaTarget target, RecomputeRequest re
 
     private void ReportTooLarge(RecomputedUpload upload, int bytes) => error.WriteLine(
         $"The upload for {Tables.Visible(upload.Key)} is {bytes} bytes, which exceeds the limit of {uploadBytesMax} bytes. "
-        + $"Raise max.message.bytes of {Topic} and kafka.maxRecordBytes, or publish one station at a time with --station.");
+        + $"Raise max.message.bytes of {Topic}, up to maxRecordBytes.");
 }

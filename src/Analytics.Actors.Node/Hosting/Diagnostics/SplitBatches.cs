@@ -50,7 +50,8 @@ internal sealed class SplitBatches(TimeProvider time)
         SplitCause.StalledShard => $"The shard of station {subject} had no owner or made no progress for batch.retention. Run: analytics sources",
         SplitCause.SkippedRecord => $"The shard of station {subject} skipped the record after a gap or a change of its position. "
             + "To restore the results, use analytics recompute.",
-        SplitCause.Size => $"The upload was too large for one record. Return smaller results, or raise max.message.bytes of {subject}, up to maxRecordBytes.",
+        SplitCause.Size => $"The upload exceeded maxRecordBytes or the max.message.bytes of {subject}. "
+            + "Return smaller results, or raise the topic's limit if it is the lower one.",
         _ => "The module was removed.",
     };
 
