@@ -262,7 +262,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
             var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
             var running = router.SelectAsync(
                 shard => (shard.StationCount, shard.Outputs.DeadLetters.LastTimeMs, Silences: shard.SilentSources.ToList(),
-                    Queues: SlowModules.Sample(shard, nowMs)));
+                    Queues: SlowModules.QueuesOf(shard, nowMs)));
             var waits = WaitViews.CaptureAsync(router);
             var outages = OutageView.ReadAsync(modules, router);
             await Task.WhenAll(phases, running, waits, outages).WaitAsync(limit).ConfigureAwait(false);

@@ -13,7 +13,7 @@ internal static class SlowModules
     private const long BacklogQueuedMaxMs = 2_000, LagMaxMs = 60_000;
 
     /// <summary>Returns the number of queued calls of each module, and their longest excessive wait or 0. Runs on the thread of the shard's executor.</summary>
-    public static List<(string Module, int Calls, long WaitMs)> Sample(Shard shard, long nowMs)
+    public static List<(string Module, int Calls, long WaitMs)> QueuesOf(Shard shard, long nowMs)
     {
         // More workers would not help a call that waits for a slow, failing or hanging call of its own station.
         var blocked = shard.Calls.OfStations.Where(call => call.Trigger is { Failures: > 0 } or { Times.RunningMs: >= Batch.StragglerMinMs })

@@ -22,7 +22,7 @@ public class LargeUploadTests
     [InlineData("unknown", "current")]
     public void Every_station_is_in_one_revision_and_only_an_oversized_result_fails(string limit, string format)
     {
-        var random = new Random(7);
+        var random = TestSeed.Random(7);
         for (var round = 0; round < 25; round++)
         {
             // A negative size is an error, and 0 is no result.

@@ -83,7 +83,7 @@ public class BatchViewTests
         node.Produce(Meters, Values(1, "S1", "S2"));
         node.Produce(Meters, Values(2, "S1", "S2"));
         node.Advance(waitMs);
-        SlowModules.Warnings(SlowModules.Sample(node.Shard, node.NowMs), node.Settings.Pipeline)
+        SlowModules.Warnings(SlowModules.QueuesOf(node.Shard, node.NowMs), node.Settings.Pipeline)
             .Count(text => text.Contains("raise pools.default", StringComparison.Ordinal)).ShouldBe(warnings);
     }
 }
