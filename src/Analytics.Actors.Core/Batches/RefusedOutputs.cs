@@ -38,7 +38,7 @@ internal sealed class RefusedOutputs(ShardOutputs outputs, BatchRegister batches
     /// <summary>Sends the payload of the dead letter <see cref="DeadLetter.PayloadRefused"/> again, with its headers.</summary>
     public void Replay(DeadLetter deadLetter, long nowMs)
     {
-        var stored = JsonElement.Parse(deadLetter.Bytes.Span, new JsonDocumentOptions { MaxDepth = 128 });
+        var stored = JsonElement.Parse(deadLetter.Bytes.Span, UploadJson.Options);
         var revision = new BatchRevision(stored.GetProperty("revision").GetInt32(), stored.GetProperty("complete").GetBoolean());
         var payload = JsonMarshal.GetRawUtf8Value(stored.GetProperty("payload")).ToArray();
         var upload = new BatchUpload(deadLetter.Source.Topic, stored.GetProperty("batch_id").GetString()!, payload, revision, default);

@@ -88,7 +88,7 @@ internal sealed class BatchHandlers : IBatchHandlers
     public void Replay(DeadLetter deadLetter, long nowMs)
     {
         // A result may be nested 64 levels deep, and the upload adds two levels.
-        using var document = JsonDocument.Parse(deadLetter.Bytes, new JsonDocumentOptions { MaxDepth = 128 });
+        using var document = JsonDocument.Parse(deadLetter.Bytes, UploadJson.Options);
         var upload = document.RootElement;
         var expected = upload.GetProperty("expected_count").GetInt32();
         Add(new HandlerCallState

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Records.Json;
 
@@ -11,9 +12,6 @@ internal sealed class UploadDivider
 {
     // Covers a longer revision number and the field missing_count.
     private const int SlackBytes = 40;
-
-    // A result may be nested 64 levels deep, and the upload adds two levels.
-    private static readonly JsonDocumentOptions Deep = new() { MaxDepth = 128 };
 
     private readonly JsonElement upload;
     private List<Item> items = [];
@@ -55,7 +53,7 @@ internal sealed class UploadDivider
     {
         try
         {
-            var upload = JsonElement.Parse(value, Deep);
+            var upload = JsonElement.Parse(value, UploadJson.Options);
             var divider = new UploadDivider(upload, upload.TryGetProperty("results", out var legacy) ? legacy : upload.GetProperty("stations"));
             return divider.Module is not null && divider.items.TrueForAll(item => item.Station.ValueKind == JsonValueKind.String) ? divider : null;
         }

@@ -39,7 +39,7 @@ internal static class DeadLetterReplay
     {
         // A list of dead letters has no bytes. The replay reads them and checks again.
         if (deadLetter.IsTruncated) return null;
-        var name = JsonElement.Parse(deadLetter.Bytes.Span, new JsonDocumentOptions { MaxDepth = 128 }).GetProperty("module").GetString()!;
+        var name = JsonElement.Parse(deadLetter.Bytes.Span, UploadJson.Options).GetProperty("module").GetString()!;
         return pipeline.Modules.GetValueOrDefault(name) is { Enabled: true } ? null
             : $"Module {name} is disabled or is not declared in the pipeline. Enable the module first.";
     }
