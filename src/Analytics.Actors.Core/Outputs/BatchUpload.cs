@@ -8,8 +8,8 @@ namespace Analytics.Actors.Core.Outputs;
 /// <summary>One revision of a batch on its way to the outbox. If it is too large for one record, it becomes several revisions.</summary>
 internal readonly record struct BatchUpload(string Topic, string BatchId, byte[] Value, BatchRevision Revision, TraceParents Traces)
 {
-    // The batch id is both the key and a header.
-    private int KeyBytes => 2 * Encoding.UTF8.GetByteCount(BatchId);
+    /// <summary>Returns the bytes that a batch id adds to a record, where it is both the key and a header.</summary>
+    public static int KeyBytesOf(string batchId) => 2 * Encoding.UTF8.GetByteCount(batchId);
 
     /// <summary>Returns null if the entry is neither the upload of a batch nor the payload of a handler.</summary>
     public static BatchUpload? Of(OutboxEntry entry)
@@ -26,7 +26,7 @@ internal readonly record struct BatchUpload(string Topic, string BatchId, byte[]
     {
         var (bytesMax, uncompressedMax) = (outputs.Settings.UploadBytesMax(Topic), outputs.Settings.UncompressedBytesMax(Topic));
         // Only the brokers know whether a compressed upload fits. If they reject it, its parts need the numbers of the next revisions.
-        return Value.Length + KeyBytes <= (Revision.IsComplete ? bytesMax : uncompressedMax)
+        return Value.Length + KeyBytesOf(BatchId) <= (Revision.IsComplete ? bytesMax : uncompressedMax)
             ? (SendWhole(outputs, nowMs), Revision.Number)
             : SendParts(UploadDivider.Read(Value)!, uncompressedMax, bytesMax, outputs, nowMs);
     }
@@ -37,7 +37,7 @@ internal readonly record struct BatchUpload(string Topic, string BatchId, byte[]
     /// <param name="bytesMax">The size up to which a single result is still sent.</param>
     public (Origin? First, int Revision) SendParts(UploadDivider divider, int partBytes, int bytesMax, ShardOutputs outputs, long nowMs)
     {
-        foreach (var (station, result) in divider.FailOversized(bytesMax - KeyBytes))
+        foreach (var (station, result) in divider.FailOversized(bytesMax - KeyBytesOf(BatchId)))
         {
             var reason = new Rejection(
                 DeadLetter.UploadTooLarge,
@@ -48,7 +48,7 @@ internal readonly record struct BatchUpload(string Topic, string BatchId, byte[]
 
         // A batch without a result has no upload.
         if (divider.ResultCount == 0 && Revision is { Number: 1, IsComplete: true }) return (null, 0);
-        var parts = divider.Divide(partBytes - KeyBytes, Revision.Number);
+        var parts = divider.Divide(partBytes - KeyBytesOf(BatchId), Revision.Number);
         Origin? first = null;
         foreach (var (index, part) in parts.Index())
         {

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
@@ -101,7 +100,7 @@ internal sealed class RecomputeObserver(RecomputeRequest request, PastCalls call
 
     private List<byte[]> Divide(string id, byte[] json, int revision)
     {
-        var (added, bytesMax) = (addedRevisions.GetValueOrDefault(id), request.UploadBytesMax - (2 * Encoding.UTF8.GetByteCount(id)));
+        var (added, bytesMax) = (addedRevisions.GetValueOrDefault(id), request.UploadBytesMax - BatchUpload.KeyBytesOf(id));
         if ((added == 0 && json.Length <= bytesMax) || UploadDivider.Read(json)?.Divide(bytesMax, revision + added) is not [_, ..] parts) return [json];
         addedRevisions[id] = added + parts.Count - 1;
         return parts.ConvertAll(part => part.Value);
