@@ -135,15 +135,8 @@ internal sealed class TopicAdmin : IDisposable
         }
     }
 
-    /// <summary>
-    /// Returns the maximum message size of each topic, measured as the producers send it. The result is empty if the brokers do not report the limits, or
-    /// if the limits apply to compressed data.
-    /// </summary>
-    public async Task<IReadOnlyDictionary<string, int>> GetMessageBytesMaxAsync(IReadOnlyCollection<string> topics) =>
-        options.IsCompressing ? new Dictionary<string, int>() : await GetSizeLimitsAsync(topics).ConfigureAwait(false);
-
     /// <summary>Returns the max.message.bytes of each topic, which applies after compression. The result is empty if the brokers do not report it.</summary>
-    internal async Task<IReadOnlyDictionary<string, int>> GetSizeLimitsAsync(IReadOnlyCollection<string> topics) =>
+    public async Task<IReadOnlyDictionary<string, int>> GetSizeLimitsAsync(IReadOnlyCollection<string> topics) =>
         await IsEmbeddedAsync().ConfigureAwait(false) ? new Dictionary<string, int>() : await changes.MessageBytesAsync(topics).ConfigureAwait(false);
 
     /// <summary>Deletes empty consumer groups and their offsets.</summary>

@@ -48,7 +48,9 @@ internal sealed class RecomputePublisher(KafkaTarget target, RecomputeRequest re
         using var admin = new TopicAdmin(target.Kafka);
         partitions = await admin.GetPartitionCountAsync(Topic).WaitAsync(cancellation).ConfigureAwait(false)
             ?? throw target.NoTopic(Topic, [], " A node creates it when the module is enabled.");
-        var limits = await admin.GetMessageBytesMaxAsync([Topic]).WaitAsync(cancellation).ConfigureAwait(false);
+        // The topic's limit applies after compression, to a size that only the producer knows.
+        var limits = target.Kafka.IsCompressing
+            ? new Dictionary<string, int>() : await admin.GetSizeLimitsAsync([Topic]).WaitAsync(cancellation).ConfigureAwait(false);
         topicBytesMax = limits.GetValueOrDefault(Topic, int.MaxValue);
         var settings = new ShardSettings
         {
