@@ -4,6 +4,7 @@ using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Storage.ChangeLog;
+using Analytics.Actors.Storage.DeadLetters;
 using Analytics.Actors.Storage.Failover;
 using Analytics.Actors.Storage.Patches;
 
@@ -119,15 +120,25 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
 
     public ValueTask<IReadOnlyList<DeadLetterStation>> ListDeadLetterStationsAsync(
         string from, int limit, CancellationToken cancellation) =>
-        QueryAsync(session => DeadLetters.ListStationsAsync(session, from, limit), cancellation);
+        QueryAsync(session => DeadLetterQueries.ListStationsAsync(session, from, limit), cancellation);
 
     public ValueTask<IReadOnlyList<StoredDeadLetter>> ListDeadLettersAsync(
         DeadLetterFilter filter, DeadLetterId? after, int limit, CancellationToken cancellation) =>
-        QueryAsync(session => DeadLetters.ListAsync(session, filter, after, limit), cancellation);
+        QueryAsync(session => DeadLetterQueries.ListAsync(session, filter, after, limit), cancellation);
 
     public ValueTask<IReadOnlyList<StoredDeadLetter>> ReadDeadLettersAsync(
         ShardId shard, DeadLetterFilter filter, long above, int limit, CancellationToken cancellation) =>
-        QueryAsync(session => DeadLetters.ReadAsync(session, shard, filter, above, limit), cancellation);
+        QueryAsync(session => DeadLetterQueries.ReadAsync(session, shard, filter, above, limit), cancellation);
+
+    public ValueTask<IReadOnlyList<StoredDeadLetter>> FindDeadLettersAsync(
+        IReadOnlyList<DeadLetterId> ids, bool withPayloads, CancellationToken cancellation) =>
+        QueryAsync(session => DeadLetterQueries.FindAsync(session, ids, withPayloads), cancellation);
+
+    public ValueTask<IReadOnlyList<StoredDeadLetter>> ListFailedCallsAsync(string module, DeadLetter? after, int limit, CancellationToken cancellation) =>
+        QueryAsync(session => DeadLetterQueries.ListCallsAsync(session, module, after, limit), cancellation);
+
+    public ValueTask<IReadOnlyList<CallGroupRow>> GroupFailedCallsAsync(DeadLetterFilter filter, bool byError, int limit, CancellationToken cancellation) =>
+        QueryAsync(session => DeadLetterQueries.GroupCallsAsync(session, filter, byError, limit), cancellation);
 
     public ValueTask<ShardOwner> OwnerAsync(ShardId shard, CancellationToken cancellation) =>
         QueryAsync(shard, session => ShardStateReader.ReadOwnerAsync(session, shard), cancellation);

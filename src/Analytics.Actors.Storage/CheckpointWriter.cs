@@ -1,6 +1,7 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Storage.ChangeLog;
+using Analytics.Actors.Storage.DeadLetters;
 using Analytics.Actors.Storage.Patches;
 
 namespace Analytics.Actors.Storage;
@@ -24,7 +25,9 @@ internal static class CheckpointWriter
     /// <param name="logs">Null if the store uses no change logs.</param>
     public static async ValueTask<CheckpointOutcome[]> WriteAsync(StoreSession session, PlannedWrite[] writes, OwnedChangeLogs? logs)
     {
-        LockShards(session, writes);
+        var withDeadLetters = Array.ConvertAll(Array.FindAll(writes, write => DeadLetterWriter.IsNeededFor(write.Checkpoint)), write => write.Checkpoint);
+        LockShards(session, writes.Select(write => write.Checkpoint.Shard).Union(withDeadLetters.SelectMany(DeadLetterWriter.OtherShardsOf)));
+        var deadLetters = withDeadLetters.Length == 0 ? null : new DeadLetterWriter(session, withDeadLetters);
         // These logs are read before the fence changes the shard rows that they are checked against.
         var storedLogs = writes.Where(write => logs is not null && write.Log is null)
             .ToDictionary(write => write.Checkpoint.Shard, write => ChangeLogRows.Query(session, write.Checkpoint.Shard));
@@ -39,7 +42,10 @@ internal static class CheckpointWriter
             if (logs is not null) ChangeLogRows.Write(session, passedWrites, storedLogs);
             List<ShardCheckpoint> direct = [.. passedWrites.Where(write => !write.IsAppended).Select(write => write.Checkpoint)];
             if (direct.Count > 0) WriteState(session, direct);
-            if (passed.Count > 0) WritePositionsAndDeadLetters(session, passed);
+            // Other statements query positions and dead letters, so their rows never go to a change log.
+            WritePositions(session, passed.SelectMany(
+                checkpoint => checkpoint.Positions, (checkpoint, position) => new ShardPosition(checkpoint.Shard, position)));
+            deadLetters?.Write(passed);
             // The next checkpoint of these shards may start a new log, so this is the time to look for nodes that could not read it.
             var earlierNodes = logs is not null && direct.Count > 0 ? MembershipQueries.QueryNodesWithoutChangeLog(session) : null;
             await session.SendAsync().ConfigureAwait(false);
@@ -101,9 +107,9 @@ internal static class CheckpointWriter
     /// deadlock. Under READ COMMITTED, the update then sees everything that was committed before the lock. The lock blocks every takeover of these
     /// shards until the transaction ends, and all other rows of a shard are written only under it.
     /// </summary>
-    private static void LockShards(StoreSession session, PlannedWrite[] writes)
+    private static void LockShards(StoreSession session, IEnumerable<ShardId> locked)
     {
-        var shards = string.Join(", ", writes.Select(write => write.Checkpoint.Shard.Value));
+        var shards = string.Join(", ", locked.Select(shard => shard.Value));
         session.Lock($"SELECT 1 FROM shard WHERE shard IN ({shards}) ORDER BY shard FOR NO KEY UPDATE");
     }
 
@@ -139,15 +145,6 @@ internal static class CheckpointWriter
             passed.Contains(write.Checkpoint.Shard) ? CheckpointOutcome.Committed
             : owned.Contains(write.Checkpoint.Shard) ? CheckpointOutcome.Outdated
             : CheckpointOutcome.Fenced);
-    }
-
-    // Other statements query these tables, so their rows never go to a change log.
-    private static void WritePositionsAndDeadLetters(StoreSession session, IReadOnlyList<ShardCheckpoint> checkpoints)
-    {
-        WritePositions(session, checkpoints.SelectMany(
-            checkpoint => checkpoint.Positions, (checkpoint, position) => new ShardPosition(checkpoint.Shard, position)));
-        DeadLetters.Add(session, checkpoints.SelectMany(checkpoint => checkpoint.DeadLettersAdded));
-        foreach (var checkpoint in checkpoints) DeadLetters.Change(session, checkpoint);
     }
 
     private static void WriteEntities(StoreSession session, IReadOnlyList<ShardCheckpoint> checkpoints)

@@ -400,6 +400,27 @@ internal static class Migrations
                     PRIMARY KEY (session, start_ms)
                 ) WITHOUT ROWID;
                 """),
+        new(18, "failed calls",
+            // The dead letters of a shard form one log per module, and one with an empty module for all others. The column used is the total cost of
+            // the log up to and including the row. Earlier releases do not set it, and read the rows of calls as dead letters that they cannot replay.
+            Sql: """
+                ALTER TABLE dead_letter ADD COLUMN module Name NOT NULL DEFAULT '';
+                ALTER TABLE dead_letter ADD COLUMN used Long;
+                ALTER TABLE dead_letter ADD COLUMN batch Key NOT NULL DEFAULT '';
+                ALTER TABLE dead_letter ADD COLUMN version Key NOT NULL DEFAULT '';
+                ALTER TABLE dead_letter ADD COLUMN first_record_ms Long;
+                ALTER TABLE dead_letter ADD COLUMN causes Name NOT NULL DEFAULT '';
+                ALTER TABLE dead_letter ADD COLUMN error_hash Long NOT NULL DEFAULT 0;
+                ALTER TABLE dead_letter ADD COLUMN calls Long NOT NULL DEFAULT 1;
+                ALTER TABLE dead_letter ADD COLUMN is_superseded Boolean NOT NULL DEFAULT false;
+                ALTER TABLE dead_letter ADD COLUMN output Bytes;
+
+                CREATE INDEX dead_letter_log ON dead_letter (shard, module, coalesce(used, number));
+                CREATE INDEX dead_letter_open_call ON dead_letter (module, record_timestamp_ms, batch, shard, number)
+                    WHERE state = 1 AND (module <> '' OR reason = 'handler-failed');
+                CREATE INDEX dead_letter_batch ON dead_letter (station, module, batch) WHERE module <> '' AND NOT is_superseded;
+                CREATE INDEX IF NOT EXISTS dead_letter_open_record ON dead_letter (station) WHERE state = 1 AND form <> 0;
+                """),
     ];
 
     /// <summary>The first schema version that records previous store ids.</summary>

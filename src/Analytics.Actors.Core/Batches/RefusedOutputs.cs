@@ -58,9 +58,10 @@ internal sealed class RefusedOutputs(ShardOutputs outputs, BatchRegister batches
         if (UploadDivider.Read(upload.Value) is not { } divider || divider is { CanShrink: false, ResultCount: 0 }) return false;
         // Only the brokers know whether a result fits, so a result fails only after they have rejected it alone.
         var bytesMax = divider.CanShrink ? outputs.Settings.UploadBytesMax(upload.Topic) : 0;
-        var batch = batches.Finished.GetValueOrDefault(new BatchKey(divider.Module, upload.BatchId));
+        var batch = upload.Revision.IsRecomputed ? null : batches.Finished.GetValueOrDefault(new BatchKey(divider.Module, upload.BatchId));
         var key = KeyValuePair.Create(Header.Batch, upload.BatchId);
-        if (outputs.Outbox.PendingFor(destination.Equals).LastOrDefault(entry => entry.Headers.Contains(key)) is { } last && BatchUpload.Of(last) is { } later)
+        if (outputs.Outbox.PendingFor(destination.Equals).Where(entry => entry.Headers.Contains(key)).Select(BatchUpload.Of)
+            .LastOrDefault(other => other is { Revision.IsRecomputed: false }) is { } later && !upload.Revision.IsRecomputed)
         {
             // The parts must follow the later revisions. In a window, they would then replace the newer results of their stations.
             if (outputs.Settings.Pipeline.Modules.GetValueOrDefault(divider.Module)?.Batch.Kind != BatchKind.Record) return false;

@@ -186,6 +186,8 @@ internal sealed record ShardCheckpoint
     /// <summary>Dead letters that were replayed or discarded. Changes to deleted dead letters are ignored.</summary>
     public IReadOnlyList<DeadLetterChange> DeadLettersChanged { get; init; } = [];
 
+    public IReadOnlyList<FailedCallChange> FailedCallsChanged { get; init; } = [];
+
     /// <summary>The dead letters to delete after the additions and changes, which may include new ones; null deletes none.</summary>
     public DeadLetterExpiry? DeadLettersExpired { get; init; }
 

@@ -85,22 +85,25 @@ internal sealed class BatchHandlers : IBatchHandlers
         }, nowMs);
 
     /// <summary>Queues the call of a dead letter again, behind the calls that are pending.</summary>
-    public void Replay(DeadLetter deadLetter, long nowMs)
+    public void Replay(DeadLetter deadLetter, long nowMs) => Add(deadLetter.Source.Topic, deadLetter.Bytes, deadLetter.Id, nowMs);
+
+    /// <summary>Queues a call for an upload whose batch no longer exists.</summary>
+    public void Add(string outputTopic, ReadOnlyMemory<byte> json, DeadLetterId? replayOf, long nowMs)
     {
         // A result may be nested 64 levels deep, and the upload adds two levels.
-        using var document = JsonDocument.Parse(deadLetter.Bytes, UploadJson.Options);
+        using var document = JsonDocument.Parse(json, UploadJson.Options);
         var upload = document.RootElement;
         var expected = upload.GetProperty("expected_count").GetInt32();
         Add(new HandlerCallState
         {
             Module = upload.GetProperty("module").GetString(),
-            OutputTopic = deadLetter.Source.Topic,
+            OutputTopic = outputTopic,
             Batch = new OpenBatch { BatchId = upload.GetProperty("batch_id").GetString() },
             Revision = upload.GetProperty("revision").GetInt32(),
             ExpectedCount = expected,
             ReportedCount = expected - upload.GetProperty("missing").GetArrayLength(),
-            Upload = UnsafeByteOperations.UnsafeWrap(deadLetter.Bytes),
-            ReplayOf = $"{deadLetter.Id}",
+            Upload = UnsafeByteOperations.UnsafeWrap(json),
+            ReplayOf = $"{replayOf}",
         }, nowMs);
     }
 

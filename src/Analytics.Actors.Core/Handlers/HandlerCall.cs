@@ -26,7 +26,7 @@ internal sealed class HandlerCall
     {
         Key = key;
         State = state;
-        Trigger = new Trigger(triggerId, $"{state.Module}.handler") { RecordMs = state.CreatedMs };
+        Trigger = new Trigger(triggerId, $"{state.Module}.handler") { RecordMs = state.CreatedMs, IsReplay = state.Revision > BatchRevision.LiveMax };
         Trigger.AddBatch(BatchStateMessage.FromMessage(state.Batch));
         foreach (var trace in state.TraceParents) Trigger.AddTrace(trace);
     }

@@ -76,7 +76,7 @@ internal sealed class HandlerQueue(ModuleConfiguration module, CallRegister regi
         var call = Find(trigger);
         if (call == running) (running, isStuck) = (null, !releases);
         call.IsSetAside = false;
-        if (AttemptPolicy.TryScheduleRetry(handler, trigger, outcome, nowMs))
+        if (AttemptPolicy.TryScheduleRetry(handler, trigger, call.BatchId, outcome, nowMs))
         {
             if (outcome.Kind != CallOutcomeKind.Deferred) outcomes.Retry(call, outcome);
             rows.Change(call);
@@ -108,10 +108,10 @@ internal sealed class HandlerQueue(ModuleConfiguration module, CallRegister regi
         Start(nowMs);
     }
 
-    public void ModuleResumed(string module, bool restoresAttempts, long nowMs)
+    public void ModuleResumed(string module, long nowMs)
     {
         foreach (var call in calls)
-            if (restoresAttempts && call != running && !call.IsSetAside && AttemptPolicy.RestoreAttempts(call.Trigger)) rows.Change(call);
+            if (call != running && !call.IsSetAside && AttemptPolicy.RestoreAttempts(call.Trigger)) rows.Change(call);
         Start(nowMs);
     }
 

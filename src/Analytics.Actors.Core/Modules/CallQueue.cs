@@ -24,7 +24,7 @@ internal sealed class CallQueue<T> where T : QueuedCall
     private readonly List<(string? Topic, bool IsHistory, PriorityQueue<Run, Rank> Runs)> queues = [];
     private (CallOrder Order, Run? Run) newest;
     private long lastArrival;
-    private int turn;
+    private int turn, replays;
 
     public int Count { get; private set; }
 
@@ -46,6 +46,7 @@ internal sealed class CallQueue<T> where T : QueuedCall
         var isNew = call.Arrival == 0;
         if (isNew) call.Arrival = ++lastArrival;
         Count++;
+        if (call.Call.IsReplay) replays++;
         if (isNew && newest.Run is { Last: { } last } open && newest.Order == order)
         {
             open.Last = last.Next = call;
@@ -75,6 +76,7 @@ internal sealed class CallQueue<T> where T : QueuedCall
         if (runs is { Count: 0, Capacity: > KeptCapacity }) runs.TrimExcess();
         turn++;
         Count--;
+        if (call.Call.IsReplay) replays--;
         return (T)call;
     }
 
@@ -90,7 +92,8 @@ internal sealed class CallQueue<T> where T : QueuedCall
 
     private PriorityQueue<Run, Rank> NextQueue()
     {
-        while (queues[turn %= queues.Count].Runs.Count == 0) turn++;
+        var skipsReplays = replays > 0 && replays < Count;
+        while (queues[turn %= queues.Count].Runs.Count == 0 || (skipsReplays && queues[turn].Topic == CallOrder.Replay.Topic)) turn++;
         return queues[turn].Runs;
     }
 

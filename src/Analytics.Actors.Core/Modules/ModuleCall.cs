@@ -9,7 +9,11 @@ internal readonly record struct CallId(ShardId Shard, Epoch Epoch, long Trigger,
 /// <param name="Topic">The topic of the call's batch; null if it has none.</param>
 /// <param name="IsHistory">True if the record was too old to be live traffic.</param>
 /// <param name="Place">Orders the records that have the same time.</param>
-internal readonly record struct CallOrder(string? Topic, bool IsHistory, long TimeMs, int Place);
+internal readonly record struct CallOrder(string? Topic, bool IsHistory, long TimeMs, int Place)
+{
+    /// <summary>The place of replayed calls, which start only while no other call of their module waits. No topic can have this name.</summary>
+    public static CallOrder Replay { get; } = new("(replay)", true, 0, 0);
+}
 
 /// <summary>A module call that the host must run in the module's pool.</summary>
 internal sealed record ModuleCall(CallId Id, ModuleConfiguration Module, ModuleInput Input)
@@ -19,6 +23,9 @@ internal sealed record ModuleCall(CallId Id, ModuleConfiguration Module, ModuleI
 
     /// <summary>The timestamp of the record that triggered the call, or the time of its timer or batch, in ms.</summary>
     public long RecordMs { get; init; }
+
+    /// <summary><see cref="RecordMs"/>, unless the producer's clock is ahead.</summary>
+    public long PlausibleRecordMs => Math.Min(RecordMs, Input.TimeMs);
 
     public CallOrder Order { get; init; }
 
@@ -30,6 +37,8 @@ internal sealed record ModuleCall(CallId Id, ModuleConfiguration Module, ModuleI
 
     /// <summary>True if the node runs no other call beside this one.</summary>
     public bool IsIsolated { get; init; }
+
+    public bool IsReplay => Order.Topic == CallOrder.Replay.Topic;
 
     /// <summary>True for a copy of a call that only tests whether the module works.</summary>
     public bool IsProbe { get; init; }

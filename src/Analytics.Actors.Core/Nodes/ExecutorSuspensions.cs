@@ -22,9 +22,9 @@ internal sealed class ExecutorSuspensions(SortedList<ShardId, ShardSlot> slots, 
                 suspended.Add(module);
                 foreach (var shard in shards) shard.Suspend(module, nowMs);
                 break;
-            case ModuleResumed(var module, var restoresAttempts):
+            case ModuleResumed(var module):
                 suspended.Remove(module);
-                foreach (var shard in shards) shard.Resume(module, restoresAttempts, nowMs);
+                foreach (var shard in shards) shard.Resume(module, nowMs);
                 break;
             case HeldCallsRequested(var module, var probe):
                 effects.AddRange(shards.Select(shard => shard.Report(module, isolation.IsDeferring ? null : probe, nowMs)).OfType<ReportHeldCalls>());

@@ -3,6 +3,7 @@ using Analytics.Actors.Core.Fetching;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Replays;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Shards.Outages;
@@ -237,7 +238,10 @@ internal sealed class NodeCore
                 isHolding = true;
                 foreach (var shard in Running) shard.Calls.Hold();
                 break;
-            case DeadLettersRequested request: CloseDeadLetters(request, nowMs); break;
+            case DeadLettersRequested request:
+                ActiveShard(request.Shard, request.Epoch)?.CloseDeadLetters(request.DeadLetters, request.State, request.By, nowMs);
+                break;
+            case CallsReplayed replayed: ActiveShard(ReplayUploads.Owner, replayed.Epoch)?.Upload(replayed.Module, replayed.Calls, replayed.By, nowMs); break;
             case StationCommandIssued request: Execute(request, nowMs, effects); break;
             case TimePassed: PassTime(nowMs, effects); break;
             case IsolationMessage coordinated: isolation.Handle(coordinated); break;
@@ -469,17 +473,13 @@ internal sealed class NodeCore
             shard.Outputs.Outbox.Acknowledged(sent.Destination, sent.UpToSequence);
     }
 
-    private void CloseDeadLetters(DeadLettersRequested request, long nowMs)
-    {
-        if (!slots.TryGetValue(request.Shard, out var slot) || slot.Phase != ShardPhase.Running || slot.Shard!.Epoch != request.Epoch)
-            return;
-        Enter(slot).Shard!.CloseDeadLetters(request.DeadLetters, request.State, request.By, nowMs);
-    }
+    private Shard? ActiveShard(ShardId shard, Epoch epoch) =>
+        slots.TryGetValue(shard, out var slot) && slot.Phase == ShardPhase.Running && slot.Shard!.Epoch == epoch ? Enter(slot).Shard : null;
 
     private void Execute(StationCommandIssued request, long nowMs, List<NodeEffect> effects)
     {
-        if (slots.TryGetValue(request.Shard, out var slot) && slot.Phase == ShardPhase.Running && slot.Shard!.Epoch == request.Epoch)
-            Enter(slot).Shard!.Commands.OnRequest(new StationRequest(request.Number, request.Station, request.Command, request.By), nowMs);
+        if (ActiveShard(request.Shard, request.Epoch) is { } shard)
+            shard.Commands.OnRequest(new StationRequest(request.Number, request.Station, request.Command, request.By), nowMs);
         else effects.Add(new StationCommandEnded(request.Number, StationCommandOutcome.NotCarriedOut));
     }
 

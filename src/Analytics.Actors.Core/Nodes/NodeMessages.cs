@@ -5,6 +5,7 @@ using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Replays;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Sources;
@@ -107,6 +108,9 @@ internal sealed record ClaimRequested(ShardId Shard, Epoch Epoch, string Writer,
 /// </summary>
 /// <param name="By">Who issued the command.</param>
 internal sealed record DeadLettersRequested(ShardId Shard, Epoch Epoch, IReadOnlyList<DeadLetter> DeadLetters, DeadLetterState State, string By) : NodeMessage;
+
+/// <summary>The replayed calls of a module, for <see cref="ReplayUploads.Owner"/>. The epoch is that of <see cref="DeadLettersRequested"/>.</summary>
+internal sealed record CallsReplayed(Epoch Epoch, string Module, IReadOnlyList<ReplayedCall> Calls, string By) : NodeMessage;
 
 /// <summary>A clock tick, which fires the timers that are due.</summary>
 internal sealed record TimePassed : NodeMessage;

@@ -10,8 +10,8 @@ internal abstract record SupervisorMessage : NodeMessage;
 /// <summary>The shards must start no call of the module.</summary>
 internal sealed record ModuleSuspended(string Module) : SupervisorMessage;
 
-/// <param name="RestoresAttempts">False if the module has worked all along, so that the earlier failures of its pending calls count.</param>
-internal sealed record ModuleResumed(string Module, bool RestoresAttempts) : SupervisorMessage;
+/// <summary>The shards start the held calls, which get their failed attempts back.</summary>
+internal sealed record ModuleResumed(string Module) : SupervisorMessage;
 
 /// <summary>Each shard responds with <see cref="ReportHeldCalls"/>.</summary>
 /// <param name="Probe">The call that the shards should offer as a probe, or null for none.</param>

@@ -23,6 +23,9 @@ internal static class Header
     /// <summary>With the value <c>true</c>, marks a past result that was computed again. Nodes skip the record.</summary>
     public const string Recomputed = "aa-recomputed";
 
+    /// <summary>Identifies a recomputed single result without an event-time window.</summary>
+    public const string ResultId = "aa-result-id";
+
     /// <summary>The W3C trace context. An outbox entry may have the contexts of several records, but the produced record has only one.</summary>
     public const string TraceParent = "traceparent";
 

@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
 
@@ -16,9 +17,13 @@ internal sealed class ShardDeadLetters(ShardId shard, ShardSettings settings)
     private const long SweepIntervalMs = 3_600_000;
     private const int ExpiredMax = 1_000;
 
+    // Far longer than a command can take from its read of the store to the shard.
+    private const long RememberedMs = 24 * SweepIntervalMs;
+
     private readonly List<DeadLetter> added = [];
     private readonly List<DeadLetterChange> changed = [];
-    private readonly HashSet<DeadLetterId> closed = [];
+    private readonly List<FailedCallChange> changedCalls = [];
+    private readonly Dictionary<DeadLetterId, long> closedMs = [];
     private bool isSweeping;
     private long? sweptMs;
 
@@ -29,15 +34,26 @@ internal sealed class ShardDeadLetters(ShardId shard, ShardSettings settings)
     public long LastTimeMs { get; private set; }
 
     /// <summary>True if the next checkpoint has changes to write.</summary>
-    public bool IsDirty => added.Count > 0 || changed.Count > 0 || isSweeping;
+    public bool IsDirty => added.Count > 0 || changed.Count > 0 || changedCalls.Count > 0 || isSweeping;
 
-    /// <summary>The number up to which, inclusively, dead letters have expired.</summary>
-    private long Floor => LastNumber - settings.DeadLettersMax;
+    /// <summary>True if an operator waits for the next checkpoint.</summary>
+    public bool IsAwaited { get; private set; }
 
-    internal void Restore(long lastNumber, long lastTimeMs)
+    /// <summary>The size of the failed calls that wait for the next checkpoint.</summary>
+    public long CallBytes { get; private set; }
+
+    /// <summary>The start of the newest window that has had a failed call, or 0. The results of later windows supersede nothing.</summary>
+    public long FailedWindowMs { get; set; }
+
+    /// <summary>The number of results that this shard has uploaded for replays.</summary>
+    public long ReplayedResults { get; set; }
+
+    internal void Restore(ShardState state)
     {
-        LastNumber = lastNumber;
-        LastTimeMs = lastTimeMs;
+        LastNumber = state.LastDeadLetter;
+        LastTimeMs = state.LastDeadLetterMs;
+        FailedWindowMs = state.FailedWindowMs;
+        ReplayedResults = state.ReplayedResults;
     }
 
     /// <summary>Adds a dead letter and returns it in its stored form.</summary>
@@ -46,17 +62,32 @@ internal sealed class ShardDeadLetters(ShardId shard, ShardSettings settings)
         var kept = deadLetter.ForStorage(new DeadLetterId(shard, ++LastNumber));
         LastTimeMs = deadLetter.TimeMs;
         added.Add(kept);
+        if (kept.Call is not null) CallBytes += CallDetails.CostOf(kept);
         return kept;
     }
 
-    /// <summary>Closes a dead letter. Returns false if it is already closed or has expired.</summary>
-    /// <param name="id">A dead letter of this shard, or of a shard that resharding has removed.</param>
-    public bool Close(DeadLetterId id, DeadLetterState state, string by, long nowMs)
+    /// <summary>Closes a dead letter. Returns false if it is already closed.</summary>
+    /// <param name="output">See <see cref="CallDetails.Output"/>.</param>
+    public bool Close(DeadLetter deadLetter, DeadLetterState state, string by, long nowMs, byte[]? output = null)
     {
+        var id = deadLetter.Id!.Value;
         var isOwn = id.Shard == shard;
-        if ((isOwn && (id.Number <= Floor || id.Number > LastNumber)) || !closed.Add(id)) return false;
-        changed.Add(new DeadLetterChange(id.Number, state, by, nowMs) { FormerShard = isOwn ? null : id.Shard });
+        if (isOwn && id.Number > LastNumber) return false;
+        // The counter of dropped calls can inherit the id of a call whose change the store has ignored.
+        if (!closedMs.TryAdd(id, nowMs) && deadLetter.Reason.Code != DeadLetter.CallsDropped) return false;
+        changed.Add(new DeadLetterChange(id.Number, state, by, nowMs)
+        {
+            FormerShard = isOwn ? null : id.Shard, CallCount = deadLetter.Call?.Count ?? 1, Output = output,
+        });
+        IsAwaited = true;
         return true;
+    }
+
+    public void Change(FailedCallChange change)
+    {
+        if (change is CallsForgotten(var station)) added.RemoveAll(deadLetter => deadLetter.Call is not null && deadLetter.Station == station);
+        IsAwaited |= change is CallFailedAgain;
+        changedCalls.Add(change);
     }
 
     /// <summary>
@@ -64,36 +95,42 @@ internal sealed class ShardDeadLetters(ShardId shard, ShardSettings settings)
     /// </summary>
     public void TimePassed(long nowMs)
     {
+        foreach (var (id, timeMs) in closedMs)
+            if (nowMs - timeMs > RememberedMs) closedMs.Remove(id);
         if (nowMs - sweptMs < SweepIntervalMs) return;
         // Sweeping continues for a day after the last dead letter has expired, because each sweep deletes a limited number.
         if (LastNumber == 0 || nowMs > LastTimeMs + settings.DeadLetterTtlMs + (24 * SweepIntervalMs)) return;
         sweptMs = nowMs;
         isSweeping = true;
-        closed.RemoveWhere(id => id.Shard == shard && id.Number <= Floor);
     }
 
     public IReadOnlyList<DeadLetter> TakeAdded()
     {
-        if (added.Count == 0) return [];
-        DeadLetter[] taken = [.. added];
-        added.Clear();
-        return taken;
+        CallBytes = 0;
+        return Take(added);
     }
 
     public IReadOnlyList<DeadLetterChange> TakeChanged()
     {
-        if (changed.Count == 0) return [];
-        DeadLetterChange[] taken = [.. changed];
-        changed.Clear();
-        return taken;
+        IsAwaited = false;
+        return Take(changed);
     }
+
+    public IReadOnlyList<FailedCallChange> TakeChangedCalls() => Take(changedCalls);
 
     /// <summary>Returns the dead letters to expire, or null if no check is needed. Call this before <see cref="TakeAdded"/>.</summary>
     public DeadLetterExpiry? TakeExpired(long nowMs)
     {
-        if (!isSweeping && (added.Count == 0 || Floor < 1)) return null;
+        if (!isSweeping && CallBytes == 0 && (added.Count == 0 || LastNumber <= settings.DeadLettersMax)) return null;
         var beforeMs = isSweeping ? nowMs - settings.DeadLetterTtlMs : long.MinValue;
         isSweeping = false;
-        return new DeadLetterExpiry(Math.Max(0, Floor) + 1, beforeMs, ExpiredMax + added.Count);
+        return new DeadLetterExpiry(settings.DeadLettersMax, beforeMs, ExpiredMax + added.Count, settings.FailedCallBytesMax / settings.ShardCount);
+    }
+
+    private static T[] Take<T>(List<T> items)
+    {
+        var taken = items.ToArray();
+        items.Clear();
+        return taken;
     }
 }

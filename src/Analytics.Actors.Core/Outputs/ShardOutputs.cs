@@ -118,7 +118,10 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     /// <summary>Adds an output record to the outbox and returns its origin. If the record is too large, writes a dead letter and returns null.</summary>
     /// <param name="traces">The trace contexts of the records that caused the output.</param>
     /// <param name="revision">Null for a single result.</param>
-    public Origin? Upload(string topic, string key, byte[] value, string batchId, long nowMs, TraceParents traces = default, BatchRevision? revision = null)
+    /// <param name="resultId">Set for a recomputed single result.</param>
+    public Origin? Upload(
+        string topic, string key, byte[] value, string batchId, long nowMs, TraceParents traces = default, BatchRevision? revision = null,
+        string? resultId = null)
     {
         if (FindExcess(topic, key, value.Length, batchId) is { } excess)
         {
@@ -127,7 +130,7 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
             return null;
         }
 
-        var origin = Add(topic, key, value, batchId, nowMs, traces, revision);
+        var origin = Add(topic, key, value, batchId, nowMs, traces, revision, resultId);
         Raise(new Uploaded(shard, topic, key, value, revision));
         return origin;
     }
@@ -142,9 +145,11 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     }
 
     /// <summary>Writes a dead letter to the dead letter topic and to the store.</summary>
-    public void Reject(DeadLetter deadLetter)
+    public void Reject(DeadLetter deadLetter) => Publish(DeadLetters.Add(deadLetter));
+
+    /// <summary>Writes a dead letter that has its id to the dead letter topic.</summary>
+    public void Publish(DeadLetter deadLetter)
     {
-        deadLetter = DeadLetters.Add(deadLetter);
         var key = $"{deadLetter.Source.Topic}:{deadLetter.Source.Partition}";
         Add(settings.DeadLetterTopic, key, RecordOf(deadLetter), "", deadLetter.TimeMs, TraceParents.Of(deadLetter.TraceParent));
         Raise(new DeadLettered(shard, deadLetter));
@@ -271,7 +276,8 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
         return new TopicPartition(channel, to);
     }
 
-    private Origin Add(string topic, string key, byte[] value, string batchId, long nowMs, TraceParents traces, BatchRevision? revision = null)
+    private Origin Add(
+        string topic, string key, byte[] value, string batchId, long nowMs, TraceParents traces, BatchRevision? revision = null, string? resultId = null)
     {
         var keyBytes = System.Text.Encoding.UTF8.GetBytes(key);
         var destination = new TopicPartition(topic, Murmur2.Partition(keyBytes, settings.PartitionsOf(topic)));
@@ -283,6 +289,8 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
             _ when batchId.Length > 0 => [written, new(Header.Batch, batchId)],
             _ => [written],
         };
+        if (resultId is not null || revision is { IsRecomputed: true }) headers = [.. headers, new(Header.Recomputed, "true")];
+        if (resultId is not null && batchId.Length == 0) headers = [.. headers, new(Header.ResultId, resultId)];
         if (traces.Newest is not null) headers = [.. headers, .. traces.All.Select(trace => KeyValuePair.Create(Header.TraceParent, trace))];
         Outbox.Add(new OutboxEntry(destination, origin.Sequence, keyBytes, value, headers, nowMs));
         return origin;

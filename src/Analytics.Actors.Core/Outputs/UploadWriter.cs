@@ -32,6 +32,7 @@ internal static class UploadWriter
             .Add(",\"expected_count\":"u8).AddNumber(expected).Add(",\"failed\":"u8).AddStrings(failed).Add(",\"missing\":"u8).AddStrings(missing)
             .Add(",\"revision\":"u8).AddNumber(revision);
         if (isComplete is { } complete) json.Add(complete ? ",\"complete\":true"u8 : ",\"complete\":false"u8);
+        if (revision > BatchRevision.LiveMax) json.Add(",\"recomputed\":true"u8);
         return Write(provenance, json).Add(isReprocessed ? ",\"reprocessed\":true}"u8 : "}"u8).ToArray();
     }
 
@@ -39,11 +40,15 @@ internal static class UploadWriter
     /// Writes a result that belongs to no batch: <c>station_id, module, output, timestamp (s)</c>, the provenance, and its event-time
     /// <c>window</c> if it has one.
     /// </summary>
-    public static byte[] Single(string station, string module, ReadOnlyMemory<byte> result, EventSpan? span, in Provenance provenance, long nowMs)
+    /// <param name="recomputedRevision">Null for a live result. An event-time window keeps its own revision, because a late entry can still follow.</param>
+    public static byte[] Single(
+        string station, string module, ReadOnlyMemory<byte> result, EventSpan? span, in Provenance provenance, long nowMs, int? recomputedRevision = null)
     {
         using var json = new PooledBuffer();
         json.Add("{\"station_id\":"u8).AddString(station).Add(",\"module\":"u8).AddString(module).Add(",\"output\":"u8).Add(result.Span);
         if (span is { } window) ModuleInput.Write(window, json.Add(",\"window\":"u8));
+        else if (recomputedRevision is { } revision) json.Add(",\"revision\":"u8).AddNumber(revision);
+        if (recomputedRevision is not null) json.Add(",\"recomputed\":true"u8);
         return Write(provenance, json.Add(",\"timestamp\":"u8).AddNumber(nowMs / 1000.0)).Add("}"u8).ToArray();
     }
 

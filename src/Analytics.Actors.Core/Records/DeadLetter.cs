@@ -50,6 +50,15 @@ internal sealed record DeadLetter(
 
     public const string UploadTooLarge = "upload-too-large";
 
+    /// <summary>The reason of a module call that has failed after its retries.</summary>
+    public const string CallFailed = "call-failed";
+
+    /// <summary>The reason of a module call that did not run, because a call of one of its dependencies has failed.</summary>
+    public const string CallSkipped = "call-skipped";
+
+    /// <summary>The reason of the dead letter that counts the calls whose inputs have exceeded their module's budget.</summary>
+    public const string CallsDropped = "calls-dropped";
+
     // The detail may quote a module's exception message, which can have any length.
     private const int DetailMax = 4_000;
 
@@ -57,6 +66,9 @@ internal sealed record DeadLetter(
     public DeadLetterId? Id { get; init; }
 
     public RejectedForm Form { get; init; }
+
+    /// <summary>Set for the dead letter of a module call, whose bytes are a whole <c>KeptCallState</c>. Earlier releases stored no such details.</summary>
+    public CallDetails? Call { get; init; }
 
     /// <summary>The timestamp of the source record in Unix milliseconds, or 0 if it has none.</summary>
     public long RecordTimestampMs { get; init; }
@@ -80,18 +92,17 @@ internal sealed record DeadLetter(
     /// <summary>
     /// Returns a copy that any store accepts: it has the id, truncated bytes, and a truncated detail that is valid Unicode.
     /// </summary>
-    public DeadLetter ForStorage(DeadLetterId id)
+    public DeadLetter ForStorage(DeadLetterId id) => this with
     {
-        var detail = Reason.Detail.Length <= DetailMax ? Reason.Detail : Reason.Detail[..DetailMax];
-        return this with
-        {
-            Id = id,
-            // An unpaired surrogate has no UTF-8 encoding, so it becomes U+FFFD.
-            Reason = Reason with { Detail = Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(detail)) },
-            // The bytes may be a slice of a pooled buffer that is about to be reused.
-            Bytes = Bytes[..(Reason.Code is HandlerFailed or PayloadRefused ? Bytes.Length : Math.Min(Bytes.Length, KeptBytesMax))].ToArray(),
-        };
-    }
+        Id = id,
+        Reason = Reason with { Detail = StorableDetail(Reason.Detail) },
+        // The bytes of a record may be a slice of a pooled buffer that is about to be reused.
+        Bytes = Call is not null ? Bytes
+            : Bytes[..(Reason.Code is HandlerFailed or PayloadRefused ? Bytes.Length : Math.Min(Bytes.Length, KeptBytesMax))].ToArray(),
+    };
+
+    /// <summary>Truncates a detail. An unpaired surrogate has no UTF-8 encoding, so it becomes U+FFFD.</summary>
+    public static string StorableDetail(string detail) => Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(detail[..Math.Min(detail.Length, DetailMax)]));
 
     /// <summary>
     /// Serializes the dead letter as JSON with the fields topic, partition, incarnation, offset, index, station, reason, detail, length,

@@ -47,7 +47,7 @@ internal static class DeadLetterReplay
     private static string Purpose(string code) => code switch
     {
         "late-answer" => "It contains a module result that arrived after its batch had closed.",
-        "call-failed" => "It reports a failed module call. The next trigger calls the module again.",
+        DeadLetter.CallFailed => "An earlier release wrote it for a failed module call, without the input. Use analytics recompute.",
         DeadLetter.UploadTooLarge =>
             "It contains a result that exceeds maxRecordBytes or the max.message.bytes of its topic. Raise the limit, and use analytics recompute.",
         "bad-envelope" or "bad-replay" =>

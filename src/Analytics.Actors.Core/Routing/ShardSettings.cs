@@ -87,6 +87,9 @@ internal sealed record ShardSettings
     /// <summary>The maximum number of dead letters that the store retains per shard. The newest are kept.</summary>
     public int DeadLettersMax { get; init; } = 10_000;
 
+    /// <summary>The bytes of failed calls that the store retains per module. Each shard has an equal share, and keeps its newest calls.</summary>
+    public long FailedCallBytesMax { get; init; } = 256L * 1024 * 1024;
+
     /// <summary>
     /// The maximum number of stations that a shard retains for late outcomes, across all closed batches. Above this limit, the oldest
     /// batches are dropped regardless of their module's retention. The newest batch is always retained.

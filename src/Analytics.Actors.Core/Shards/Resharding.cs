@@ -6,6 +6,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Core.Stations.Snapshots;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Google.Protobuf;
@@ -266,6 +267,8 @@ internal sealed class Resharding
             LastMessageSequence = lastSequence,
             ReshardedSequence = lastSequence,
             InternalTopicsRead = true,
+            ReplayedResults = own.ReplayedResults,
+            FailedWindowMs = states.Values.Max(before => before.FailedWindowMs),
             WorkedModules = { Present.SelectMany(before => states[before.Shard].WorkedModules).Distinct() },
             // A new owner keeps the highest offset of each partition.
             Rewound = { Present.SelectMany(before => states[before.Shard].Rewound).Distinct() },

@@ -7,6 +7,7 @@ using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Replays;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Shards.Outages;
 using Analytics.Actors.Core.Shards.Waits;
@@ -271,10 +272,10 @@ internal sealed class Shard
     public bool HasUnsavedRecords => cursors.IsDirty;
 
     /// <summary>True if results, calls, another shard or an operator are waiting for the next checkpoint.</summary>
-    public bool IsUrgent => Outputs.IsWaiting || receiver.IsAwaited || NeedsPromptCommit;
+    public bool IsUrgent => Outputs.IsWaiting || Outputs.DeadLetters.CallBytes > 0 || receiver.IsAwaited || NeedsPromptCommit;
 
     /// <summary>True if calls, a producer or an operator cannot continue before the next checkpoint.</summary>
-    public bool NeedsPromptCommit => Outputs.Claim.IsUnsaved || Calls.IsWaiting || Handlers.IsUrgent || Commands.IsUnsaved;
+    public bool NeedsPromptCommit => Outputs.Claim.IsUnsaved || Calls.IsWaiting || Handlers.IsUrgent || Commands.IsUnsaved || Outputs.DeadLetters.IsAwaited;
 
     /// <summary>
     /// True if no call is running and no output for a topic is unsent, so the shard can be released. The next owner sends any remaining
@@ -382,13 +383,18 @@ internal sealed class Shard
     {
         foreach (var deadLetter in deadLetters.OrderBy(deadLetter => deadLetter.Id!.Value.Number))
         {
-            if (!Outputs.DeadLetters.Close(deadLetter.Id!.Value, state, by, nowMs)) continue;
+            if (!Outputs.DeadLetters.Close(deadLetter, state, by, nowMs)) continue;
             if (state == DeadLetterState.Replayed && deadLetter.Reason.Code == DeadLetter.HandlerFailed) Handlers.Replay(deadLetter, nowMs);
             else if (state == DeadLetterState.Replayed && deadLetter.Reason.Code == DeadLetter.PayloadRefused) Refusals.Replay(deadLetter, nowMs);
             else if (state == DeadLetterState.Replayed) Outputs.Replay(deadLetter, nowMs);
-            Outputs.Raise(new DeadLetterClosed(Id, deadLetter.Id.Value, state, by));
+            // A log line for each of thousands of calls would displace all others.
+            if (deadLetter.Call is null) Outputs.Raise(new DeadLetterClosed(Id, deadLetter.Id!.Value, state, by));
         }
     }
+
+    /// <summary>Uploads the results of replayed calls. Their dead letters must have been read from the store in this owner's epoch.</summary>
+    public void Upload(string module, IReadOnlyList<ReplayedCall> calls, string by, long nowMs) =>
+        new ReplayUploads(settings.Pipeline.Modules[module], Outputs, Handlers, nowMs).Add(calls, by);
 
     /// <summary>Fires the timers that are due at <paramref name="nowMs"/>.</summary>
     public void TimePassed(long nowMs)
@@ -503,6 +509,7 @@ internal sealed class Shard
             OutboxRemoved = Outputs.Outbox.TakeRemoved(),
             DeadLettersAdded = Outputs.DeadLetters.TakeAdded(),
             DeadLettersChanged = Outputs.DeadLetters.TakeChanged(),
+            FailedCallsChanged = Outputs.DeadLetters.TakeChangedCalls(),
             DeadLettersExpired = expired,
             Release = release && MayRelease,
             Version = settings.ConfigurationVersion,

@@ -63,7 +63,8 @@ internal sealed class ShardBacklog(
         Count == 0 ? OutboxShare : Math.Max(OutboxShare, Math.Max(Count / (double)settings.ArrivalsMax, bytes / (double)settings.ArrivalBytesMax));
 
     private double OutboxShare =>
-        (outputs.Outbox.OutputBytes + outputs.ForwardedBytes + (calls.IsHolding ? 0 : handlers.Bytes)) / (double)settings.OutboxBytesMax;
+        (outputs.Outbox.OutputBytes + outputs.ForwardedBytes + outputs.DeadLetters.CallBytes + (calls.IsHolding ? 0 : handlers.Bytes))
+        / (double)settings.OutboxBytesMax;
 
     /// <summary>
     /// Returns by how much a group may raise <see cref="Fullness"/>. Buffered bytes and open batches are not tracked by group, so they

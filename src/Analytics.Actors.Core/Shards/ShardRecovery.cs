@@ -32,7 +32,7 @@ internal sealed class ShardRecovery(
         suspensions.Restore(state.Delayed);
         deduplicator.MissingRecords = state.MissingRecords;
         batches.LateOutcomes = state.LateOutcomes;
-        outputs.DeadLetters.Restore(state.LastDeadLetter, state.LastDeadLetterMs);
+        outputs.DeadLetters.Restore(state);
         foreach (var clock in state.WindowClocks) batches.Restore(clock);
         stations.Count = state.Stations;
         stations.Scan.RestoreLookupDigest(state.LookupDigest);
@@ -67,6 +67,8 @@ internal sealed class ShardRecovery(
     /// </summary>
     public byte[] Save()
     {
+        writer.Number(ShardState.ReplayedResultsFieldNumber, outputs.DeadLetters.ReplayedResults);
+        writer.Number(ShardState.FailedWindowMsFieldNumber, outputs.DeadLetters.FailedWindowMs);
         Write(ShardState.DelayedFieldNumber, suspensions.Save());
         for (var index = calls.Modules.Worked.Count - 1; index >= 0; index--) writer.Text(ShardState.WorkedModulesFieldNumber, calls.Modules.Worked[index]);
         Write(ShardState.MergedChannelsFieldNumber, outputs.Channels.All);

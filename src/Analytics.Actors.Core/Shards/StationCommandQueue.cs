@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Stations;
 
@@ -111,6 +112,8 @@ internal sealed class StationCommandQueue(ShardStations stations, ShardOutputs o
     private void Execute(Station station, StationRequest request, long nowMs)
     {
         found.Remove(request.Number, out var keys);
+        // Failed calls can outlive all other data of their station.
+        if (request.Command == StationCommand.Forget) outputs.DeadLetters.Change(new CallsForgotten(station.Id));
         if (!station.Entry.IsCounted && !(request.Command == StationCommand.Forget && station is { IsDeviceOnly: true, IsEmpty: false }))
         {
             ended.Add(new StationCommandEnded(request.Number, StationCommandOutcome.UnknownStation));

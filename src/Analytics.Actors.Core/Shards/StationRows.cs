@@ -1,9 +1,9 @@
 using Analytics.Actors.Core.Batches;
 using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Stations;
+using Analytics.Actors.Core.Stations.Snapshots;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Devices;
 
@@ -182,7 +182,8 @@ internal static class StationRows
         {
             var trigger = new Trigger(saved.Id, saved.Module)
             {
-                Span = SpanOf(saved),
+                Span = SavedFragments.SpanOf(saved),
+                FailedDependencies = saved.FailedDependencies.Count > 0 ? [.. saved.FailedDependencies] : null,
                 IsRequested = !saved.Unrequested,
                 IsPlanned = saved.Planned,
                 RecordMs = saved.RecordMs,
@@ -220,9 +221,6 @@ internal static class StationRows
         foreach (var interval in state.Intervals) station.Intervals.Restore(new Interval(interval.Module, interval.DueMs));
     }
 
-    private static EventSpan? SpanOf(TriggerState saved) =>
-        saved.SpanRevision > 0 ? new EventSpan(saved.SpanStartMs, saved.SpanEndMs, saved.SpanRevision) : null;
-
     /// <summary>
     /// Returns the time to which a window is aged to rebuild the input of a stored call. A call that was saved under another configuration
     /// has no such time, so its capture time applies.
@@ -231,14 +229,8 @@ internal static class StationRows
 
     private static Stations.CapturedTopic LoadCaptured(Station station, Protocol.CapturedTopic saved, long capturedMs)
     {
+        if (saved.Superseded) return SavedFragments.LoadTopic(saved);
         var status = (TopicStatus)saved.Status;
-        if (saved.Superseded)
-        {
-            var fragment = SavedFragments.Load(saved);
-            return new Stations.CapturedTopic(
-                saved.Topic, status, saved.Reason, saved.AgeSeconds, fragment, null, -1) { IsStale = saved.Stale };
-        }
-
         var window = status != TopicStatus.Available ? null
             : station.Windows.Find(saved.Topic) ?? station.Context.Globals.Find(saved.Topic);
         var asOfMs = AsOfMs(saved, capturedMs);

@@ -4,6 +4,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Stations;
+using Analytics.Actors.Core.Stations.Snapshots;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using SavedTopic = Analytics.Actors.Core.Protocol.CapturedTopic;
@@ -112,6 +113,8 @@ internal static class StationStateWriter
         var (progress, input) = ((fields & Fields.Progress) != 0, (fields & Fields.Input) != 0);
         if (progress)
         {
+            for (var index = (trigger.FailedDependencies?.Count ?? 0) - 1; index >= 0; index--)
+                state.Message(TriggerState.FailedDependenciesFieldNumber, trigger.FailedDependencies![index]);
             state.Number(TriggerState.SlowestMsFieldNumber, trigger.Times?.SlowestMs ?? 0);
             state.Number(TriggerState.RowFieldNumber, trigger.Row);
             state.Number(TriggerState.ReadyMsFieldNumber, trigger.ReadyMs);

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records.Binary;
 
 namespace Analytics.Actors.Core.Stations;
 
@@ -34,7 +35,8 @@ internal static class AttemptPolicy
     }
 
     /// <summary>Schedules another attempt after an error or a deferral. Returns false if the outcome is final.</summary>
-    public static bool TryScheduleRetry(ModuleConfiguration module, Trigger trigger, in CallOutcome outcome, long nowMs)
+    /// <param name="subject">The id of the station or the batch.</param>
+    public static bool TryScheduleRetry(ModuleConfiguration module, Trigger trigger, string subject, in CallOutcome outcome, long nowMs)
     {
         if (outcome.Kind == CallOutcomeKind.Deferred)
         {
@@ -44,7 +46,9 @@ internal static class AttemptPolicy
 
         if (!IsRetried(module, trigger.Attempts, outcome)) return false;
         trigger.Failures++;
-        trigger.RetryDueMs = nowMs + RetryDelayMs(module, trigger);
+        // A hash replaces a random number, so that the same input gives the same run.
+        var jitter = Murmur2.Partition(FormattableString.Invariant($"{subject} {trigger.KnownRecordMs} {trigger.Attempts}"), 1_000) / 1_000.0;
+        trigger.RetryDueMs = nowMs + RetryDelayMs(module, trigger.Attempts, jitter);
         return true;
     }
 
@@ -73,7 +77,7 @@ internal static class AttemptPolicy
     /// <summary>Limits the retry delay to its own duration from the current time, in case the clock was set back.</summary>
     public static void LimitRetryDelay(ModuleConfiguration module, Trigger trigger, long nowMs)
     {
-        if (trigger.RetryDueMs > 0) trigger.RetryDueMs = Math.Min(trigger.RetryDueMs, nowMs + RetryDelayMs(module, trigger));
+        if (trigger.RetryDueMs > 0) trigger.RetryDueMs = Math.Min(trigger.RetryDueMs, nowMs + RetryDelayMs(module, trigger.Attempts, jitter: 1));
     }
 
     private static void Defer(Trigger trigger, bool hasFailed)
@@ -85,7 +89,14 @@ internal static class AttemptPolicy
         (trigger.Attempts, trigger.Crashes, trigger.IsRepeat) = (trigger.Failures, 0, true);
     }
 
-    private static long RetryDelayMs(ModuleConfiguration module, Trigger trigger) => module.RetryDelayMs << Math.Min(trigger.Attempts - 1, DoublingsMax);
+    /// <summary>Returns the delay after a failed attempt.</summary>
+    /// <param name="jitter">From 0 to 1. It adds up to half of the delay, so that the calls of a record do not reach a service together again.</param>
+    public static long RetryDelayMs(ModuleConfiguration module, int attempt, double jitter)
+    {
+        var delayMs = module.RetryDelayMs << Math.Min(attempt - 1, DoublingsMax);
+        // A vectorized group must stay together.
+        return module.MaxStations > 0 ? delayMs : delayMs + (long)(delayMs * jitter / 2);
+    }
 
     // After this many process crashes, a call has one attempt left and runs alone. Only a crash during that attempt proves that the call is the cause.
     private static int CrashesBeforeIsolation(ModuleConfiguration module) => Math.Max(1, module.Retries);

@@ -3,7 +3,6 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Records;
 
 namespace Analytics.Actors.Core.Stations;
 
@@ -34,8 +33,6 @@ internal static class CallOutcomes
                 return null;
             default:
                 Report(station, trigger, Outcome.Error, default, outcome.Reason, nowMs, outcome.DurationUs);
-                // No batch waits for this error, so it would otherwise go unreported.
-                if (isAlone) Reject(station, module, trigger, outcome.Reason, nowMs);
                 return null;
         }
     }
@@ -52,20 +49,6 @@ internal static class CallOutcomes
     {
         foreach (var batch in stationEvent.Batches.Span)
             outcomes.Route(station, batch.Module, stationEvent.Pending(batch), Outcome.Nothing, default, reason, 0, nowMs);
-    }
-
-    /// <summary>
-    /// Writes a dead letter for a failed call. If a batch waits for the call, the source is the record that triggered the call.
-    /// </summary>
-    public static void Reject(Station station, ModuleConfiguration module, Trigger trigger, string message, long nowMs)
-    {
-        var reason = new Rejection("call-failed", $"{module.Name}: {message}");
-        var pending = trigger.Batches.Count > 0
-            ? trigger.Batches[0] : new PendingBatch("", new SourcePartition(module.OutputTopic, 0, 0), -1);
-        station.Context.Outputs.Reject(DeadLetter.Of(pending.Source, pending.Offset, 0, station.Id, reason, default, nowMs) with
-        {
-            TraceParent = trigger.Traces.Newest,
-        });
     }
 
     private static void Report(

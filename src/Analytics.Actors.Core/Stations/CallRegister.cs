@@ -197,9 +197,9 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
     public ModuleCall CallOf(ModuleConfiguration module, Trigger trigger, ModuleInput input, ICallOwner owner) => new(IdOf(trigger), module, input)
     {
         TraceParents = trigger.Traces.All,
-        RecordMs = trigger.RecordMs > 0 ? trigger.RecordMs : trigger.Batches is [.., { RecordMs: > 0 } last] ? last.RecordMs : input.TimeMs,
+        RecordMs = trigger.KnownRecordMs ?? input.TimeMs,
         Order = OrderOf(trigger),
-        HasWorked = owner.HasWorked(module.Name),
+        HasWorked = !trigger.IsReplay && owner.HasWorked(module.Name),
         IsRepeat = trigger.IsRepeat,
         IsIsolated = MayRunIsolated(trigger),
     };

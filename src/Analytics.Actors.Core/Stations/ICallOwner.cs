@@ -24,7 +24,7 @@ internal interface ICallOwner
     bool HasWorked(string module);
 
     /// <summary>Starts the next call of a module whose suspension has ended.</summary>
-    void ModuleResumed(string module, bool restoresAttempts, long nowMs);
+    void ModuleResumed(string module, long nowMs);
 
     /// <summary>Returns true if a pending call has its input, and no call that it must not overlap is running.</summary>
     /// <param name="mustBeNext">True if the call must also be the first in its queue.</param>

@@ -147,7 +147,7 @@ internal static class Inputs
         return null;
     }
 
-    private static CapturedTopic Capture(string topic, TopicWindow? window, long nowMs)
+    public static CapturedTopic Capture(string topic, TopicWindow? window, long nowMs)
     {
         if (!HasData(window, nowMs)) return new CapturedTopic(topic, TopicStatus.Missing, "", 0, null, null, 0);
         try

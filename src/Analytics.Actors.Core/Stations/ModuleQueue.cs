@@ -36,6 +36,9 @@ internal sealed class ModuleQueue(string module) : INamed
     /// <summary>Whether the last call has failed. Null if no call has ended since the station was loaded, unless a failure was stored.</summary>
     public bool? HasFailed { get; set; }
 
+    /// <summary>The start of a window batch in which a result has superseded all failed calls, or 0. Further results need not repeat that.</summary>
+    public long SupersededWindowMs { get; set; }
+
     /// <summary>The module's latest result if no window stores it. It is used only for diagnostics.</summary>
     public ReadOnlyMemory<byte> LastResult { get; set; }
 

@@ -220,11 +220,11 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
     public bool HasWorked(string module) =>
         Calls.Of(module).HasFailed is { } hasFailed ? !hasFailed : Entry.WasLoaded && context.Calls.Modules.Worked.Contains(module);
 
-    public void ModuleResumed(string module, bool restoresAttempts, long nowMs)
+    public void ModuleResumed(string module, long nowMs)
     {
         var queue = Calls.Of(module);
         if (queue.WaitUntilMs != ModuleQueue.GivenUp) queue.WaitUntilMs = nowMs + context.Modules[module].CallTimeoutMs;
-        if (restoresAttempts && queue.First is { } first) isDirty |= AttemptPolicy.RestoreAttempts(first);
+        if (queue.First is { } first) isDirty |= AttemptPolicy.RestoreAttempts(first);
         Calls.Start(this, nowMs);
     }
 

@@ -3,6 +3,7 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Stations.Snapshots;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 
@@ -103,7 +104,7 @@ internal struct StationCalls
             SmallList<Trigger> awaited = default;
             foreach (var dependency in step.WaitsFor)
             {
-                if (begun[dependency] is { } before && !IsGivenUp(station, before, nowMs)) awaited.Add(before);
+                if (begun[dependency] is { } before) awaited.Add(before);
                 else own = Inputs.WithStaleOutput(station, own, steps[dependency].Module.OutputTopic, nowMs);
             }
 
@@ -113,6 +114,9 @@ internal struct StationCalls
             trigger?.RecordMs = recordMs;
             begun[index] = trigger;
         }
+
+        for (var index = 0; index < steps.Length; index++)
+            if (begun[index] is { Dependents.Count: > 0 } awaited && IsGivenUp(station, awaited, nowMs)) GiveUp(station, awaited, nowMs);
 
         for (var index = 0; index < pending.Length; index++)
         {
@@ -184,7 +188,7 @@ internal struct StationCalls
         queue.IsStuck = !releases;
         queue.WaitUntilMs = nowMs + module.CallTimeoutMs + (outcome.Kind == CallOutcomeKind.Deferred ? DeferredWaitMs : 0);
         station.CoreIsDirty = true;
-        var isFinal = !AttemptPolicy.TryScheduleRetry(module, trigger, outcome, nowMs);
+        var isFinal = !AttemptPolicy.TryScheduleRetry(module, trigger, station.Id, outcome, nowMs);
         CallTimes.AttemptEnded(station, trigger, outcome, nowMs);
         if (outcome.Kind != CallOutcomeKind.Deferred)
         {
@@ -211,8 +215,7 @@ internal struct StationCalls
         {
             if (!IsOverdue(station, queue, nowMs) || queue.WaitUntilMs == ModuleQueue.GivenUp) continue;
             queue.WaitUntilMs = ModuleQueue.GivenUp;
-            if (station.Context.OutputOf(station.Context.Modules[queue.Name]) is not { } output) continue;
-            foreach (var trigger in queue.All.ToList()) NotifyDependents(station, output, trigger, false, null, nowMs);
+            foreach (var trigger in queue.All.ToList()) GiveUp(station, trigger, nowMs);
         }
     }
 
@@ -262,6 +265,8 @@ internal struct StationCalls
             station.CoreIsDirty = true;
         }
 
+        if (Count == 0) return;
+        var orphans = LinkDependents(station);
         foreach (var queue in queues.All)
         {
             var module = modules[queue.Name];
@@ -271,22 +276,25 @@ internal struct StationCalls
             foreach (var (trigger, reason) in queue.TakeCrashed(module)) Fail(station, module, trigger, reason, nowMs);
         }
 
-        // A trigger may wait for a call whose module was removed.
-        foreach (var queue in queues.All)
-        {
-            foreach (var trigger in queue.All.Where(trigger => trigger.IsAwaiting).ToList())
-            {
-                var module = modules[queue.Name];
-                foreach (var id in trigger.Awaits.ToList())
-                {
-                    if (station.Context.Calls.TryFind(Math.Abs(id), out var before) && module.Topics.Contains(modules[before.Module].OutputTopic))
-                        before.Dependents.Add(trigger);
-                    else trigger.Awaits.Remove(id);
-                }
+        foreach (var trigger in orphans) Complete(station, modules[trigger.Module], Of(trigger.Module), trigger, nowMs);
+    }
 
-                if (!trigger.IsAwaiting) Complete(station, module, queue, trigger, nowMs);
+    // Returns the triggers that have waited only for calls whose module was removed.
+    private readonly List<Trigger> LinkDependents(Station station)
+    {
+        var modules = station.Context.Modules;
+        var awaiting = queues.Values.SelectMany(queue => queue.All).Where(trigger => trigger.IsAwaiting).ToList();
+        foreach (var trigger in awaiting)
+        {
+            foreach (var id in trigger.Awaits.ToList())
+            {
+                if (station.Context.Calls.TryFind(Math.Abs(id), out var before) && modules[trigger.Module].Topics.Contains(modules[before.Module].OutputTopic))
+                    before.Dependents.Add(trigger);
+                else trigger.Awaits.Remove(id);
             }
         }
+
+        return awaiting.FindAll(trigger => !trigger.IsAwaiting);
     }
 
     /// <exception cref="ShapeException">The input cannot be built.</exception>
@@ -330,12 +338,18 @@ internal struct StationCalls
         return true;
     }
 
-    // Fails the call without a retry. It writes a dead letter even if a batch also reports the station as failed.
+    // Fails a call that cannot run.
     private void Fail(Station station, ModuleConfiguration module, Trigger trigger, string reason, long nowMs)
     {
         station.CoreIsDirty = true;
-        Finish(station, module, trigger, new CallOutcome(CallOutcomeKind.Error, default, reason), nowMs);
-        if (trigger.Batches.Count > 0) CallOutcomes.Reject(station, module, trigger, reason, nowMs);
+        Finish(station, module, trigger, new CallOutcome(CallOutcomeKind.Error, default, reason), nowMs, isAborted: true);
+    }
+
+    // The call has no dead letter that could supply its output later, so the skipped dependents are only counted.
+    private void GiveUp(Station station, Trigger trigger, long nowMs)
+    {
+        if (station.Context.OutputOf(station.Context.Modules[trigger.Module]) is { } output)
+            NotifyDependents(station, output, trigger, false, null, nowMs, new Protocol.FailedDependency { Topic = output.Name });
     }
 
     // A call that is queued behind a stuck call may never finish.
@@ -441,6 +455,7 @@ internal struct StationCalls
         trigger.Captured = Inputs.Capture(station, module, trigger, nowMs);
         trigger.Pinned = ArraySegment<CapturedTopic>.Empty;
         trigger.IncompleteDueMs = null;
+        trigger.FailedDependencies = null;
         station.CoreIsDirty = true;
         station.Context.Calls.Measure(trigger);
         station.Context.Calls.Ready(module);
@@ -477,7 +492,7 @@ internal struct StationCalls
     }
 
     // Handles a final outcome: reports it, stores the output, and notifies the dependent triggers.
-    private void Finish(Station station, ModuleConfiguration module, Trigger trigger, CallOutcome outcome, long nowMs)
+    private void Finish(Station station, ModuleConfiguration module, Trigger trigger, CallOutcome outcome, long nowMs, bool isAborted = false)
     {
         station.Context.Calls.Remove(trigger);
         // A result that is too large to send is reported as an error, so it must leave the state unchanged too.
@@ -487,6 +502,7 @@ internal struct StationCalls
         if (module.Forecast is not null && outcome.Kind == CallOutcomeKind.Result)
             StationForecast.Add(station, module, trigger, outcome, nowMs);
         var alone = CallOutcomes.Report(station, module, trigger, outcome, nowMs);
+        var failure = FailedCalls.Record(station, module, trigger, outcome, isAborted, nowMs);
         if (station.Context.OutputOf(module) is not { } output)
         {
             if (outcome.Kind == CallOutcomeKind.Result) Of(module.Name).LastResult = outcome.Json;
@@ -494,14 +510,16 @@ internal struct StationCalls
         }
 
         var isNew = outcome.Kind == CallOutcomeKind.Result && station.StoreResult(output, outcome.Json, nowMs);
-        NotifyDependents(station, output, trigger, isNew, alone, nowMs);
+        NotifyDependents(station, output, trigger, isNew, alone, nowMs, failure);
         if (isNew && !trigger.IsPlanned) Begin(station, station.Context.Pipeline.Plans.Of(output.Name), [], [], trigger.RecordMs, nowMs);
     }
 
     /// <summary>Notifies the triggers that wait for a module's output.</summary>
     /// <param name="isNew">True if this call produced the output; false if it produced none and the previous output is used.</param>
     /// <param name="alone">The origin of the output record, if the result was produced without a batch.</param>
-    private void NotifyDependents(Station station, TopicConfiguration output, Trigger finished, bool isNew, Origin? alone, long nowMs)
+    /// <param name="failure">Set if the call has become a dead letter.</param>
+    private void NotifyDependents(
+        Station station, TopicConfiguration output, Trigger finished, bool isNew, Origin? alone, long nowMs, Protocol.FailedDependency? failure = null)
     {
         var context = station.Context;
         foreach (var trigger in finished.Dependents)
@@ -512,6 +530,7 @@ internal struct StationCalls
             trigger.IsRequested |= isSameCause && isNew && context.Pipeline.Triggers(output.Name, reader);
             Inputs.PinOutput(station, trigger, output.Name, isNew || !isSameCause, nowMs);
             trigger.IsInputSaved = false;
+            if (isNew || failure is not null) FailedCalls.SetDependency(trigger, output.Name, isSameCause ? failure : null);
             if (isSameCause && trigger.Batches.Count == 0 && reader.Batch.Kind == BatchKind.Record && BatchAfter(output, finished, alone) is { } batch)
             {
                 context.Outcomes.OpenLocalBatch(reader.Name, batch, station.Id, false, nowMs);

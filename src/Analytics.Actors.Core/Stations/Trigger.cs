@@ -34,6 +34,12 @@ internal sealed class Trigger(long id, string module)
     /// </summary>
     public ref SmallList<long> Awaits => ref awaits;
 
+    /// <summary>The outputs that the trigger lacks because of failed calls, or null. If its own call is skipped, it becomes a dead letter too.</summary>
+    public List<Protocol.FailedDependency>? FailedDependencies { get; set; }
+
+    /// <summary>True for the call of a batch handler with replayed results. Its failure is no evidence of an outage.</summary>
+    public bool IsReplay { get; init; }
+
     /// <summary>True if the trigger waits for the outcome of a dependency.</summary>
     public bool IsAwaiting => awaits.Count > 0;
 
@@ -56,6 +62,9 @@ internal sealed class Trigger(long id, string module)
     /// only if no batch waits, because each batch has the timestamp of its own record.
     /// </summary>
     public long RecordMs { get; set; }
+
+    /// <summary><see cref="RecordMs"/>, also for a trigger that was loaded from the store; null if it is unknown.</summary>
+    public long? KnownRecordMs => RecordMs > 0 ? RecordMs : batches is [.., { RecordMs: > 0 } last] ? last.RecordMs : null;
 
     /// <summary>The counter that includes the current attempt, or null if no attempt is running.</summary>
     public RunningCalls? RunningIn { get; set; }

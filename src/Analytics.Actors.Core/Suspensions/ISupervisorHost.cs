@@ -18,6 +18,9 @@ internal interface ISupervisorHost
     /// <summary>Drops or cancels calls whose outcomes are no longer needed.</summary>
     void Cancel(IReadOnlySet<ModuleCall> calls);
 
+    /// <summary>Tries the next calls in a new process or instance. The host limits how often it starts one.</summary>
+    void Renew(string module);
+
     /// <summary>Requests <see cref="ModuleSupervisor.TimePassed"/> at this time or earlier.</summary>
     void WakeAt(long dueMs);
 
@@ -29,10 +32,6 @@ internal abstract record SupervisorEvent(string Module);
 internal sealed record SuspensionBegan(string Module, string Error) : SupervisorEvent(Module);
 
 internal sealed record SuspensionEnded(string Module, SuspensionEnd Cause, long DurationMs) : SupervisorEvent(Module);
-
-/// <summary>The calls that have failed since the module last worked, with the range of their records' timestamps.</summary>
-/// <param name="IsFinal">False if the module is still failing. A later event then includes these calls.</param>
-internal sealed record CallsLost(string Module, long Count, long FromMs, long ToMs, bool IsFinal) : SupervisorEvent(Module);
 
 internal enum SuspensionEnd
 {

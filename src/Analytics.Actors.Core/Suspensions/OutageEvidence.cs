@@ -17,8 +17,7 @@ internal sealed class OutageEvidence(string module, string node, ISupervisorHost
 
     private readonly HashSet<string> stations = new(StringComparer.Ordinal);
     private readonly Dictionary<string, (int Count, long SeenMs)> others = new(StringComparer.Ordinal);
-    private int sharedCount;
-    private long sharedMs;
+    private (int Count, long TimeMs) shared;
 
     /// <summary>The number of stations on this node, up to <see cref="StationsNeeded"/>.</summary>
     public int Count => stations.Count;
@@ -32,48 +31,38 @@ internal sealed class OutageEvidence(string module, string node, ISupervisorHost
     /// <summary>A shard of this node, which sends the count.</summary>
     public ShardId Messenger { get; set; }
 
-    public bool IsSufficient(long nowMs)
-    {
-        var count = Count;
-        if (count == 0) return false;
-        foreach (var other in others.Values)
-            if (nowMs - other.SeenMs < ValidMs) count += other.Count;
-        return count >= StationsNeeded;
-    }
+    /// <summary>True for new code after a skip, which has failed the previous call of every station.</summary>
+    public bool CountsAllStations { get; set; }
+
+    public bool IsSufficient(long nowMs) =>
+        Count > 0 && Count + others.Sum(other => other.Key != node && nowMs - other.Value.SeenMs < ValidMs ? other.Value.Count : 0) >= StationsNeeded;
 
     /// <summary>Returns true if the call adds a station.</summary>
-    public bool Add(ModuleCall call, long nowMs)
+    public bool Add(ModuleCall call)
     {
-        if (!call.HasWorked) return false;
-        NewestRecordMs = Math.Max(NewestRecordMs, call.RecordMs);
-        if (Count == StationsNeeded || !stations.Add(call.Input.Station)) return false;
-        DueMs = Math.Min(DueMs ?? long.MaxValue, nowMs + ShareDelayMs);
-        return true;
+        if (!call.HasWorked && !CountsAllStations) return false;
+        NewestRecordMs = Math.Max(NewestRecordMs, call.PlausibleRecordMs);
+        return Count < StationsNeeded && stations.Add(call.Input.Station);
     }
 
-    public void Clear(long nowMs)
+    public void Clear()
     {
-        if (Count == 0) return;
         stations.Clear();
         NewestRecordMs = 0;
-        DueMs = sharedCount > 0 ? nowMs : null;
     }
 
-    public void Receive(FailureEvidence evidence, long nowMs)
-    {
-        if (evidence.Stations > 0) others[evidence.Node] = (evidence.Stations, nowMs);
-        else others.Remove(evidence.Node);
-    }
+    public void Receive(FailureEvidence evidence, long nowMs) => others[evidence.Node] = (evidence.Stations, nowMs);
 
     /// <param name="repeats">True to send the count again before it expires.</param>
     public void Share(bool repeats, long nowMs)
     {
-        if (DueMs <= nowMs)
+        if (DueMs <= nowMs || Count < shared.Count)
         {
-            (sharedCount, sharedMs, DueMs) = (Count, nowMs, null);
+            shared = (Count, nowMs);
             host.Post(new EvidenceCounted(Messenger, new FailureEvidence { Node = node, Module = module, Stations = Count }));
         }
 
-        if (repeats && Count > 0) DueMs ??= sharedMs + ShareEveryMs;
+        if (Count != shared.Count) DueMs = Math.Min(DueMs ?? long.MaxValue, nowMs + ShareDelayMs);
+        else DueMs = repeats && Count > 0 ? shared.TimeMs + ShareEveryMs : null;
     }
 }

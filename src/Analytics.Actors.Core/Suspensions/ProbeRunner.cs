@@ -1,6 +1,4 @@
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Shards.Outages;
 
 namespace Analytics.Actors.Core.Suspensions;
 
@@ -12,53 +10,53 @@ internal sealed class ProbeRunner(ISupervisorHost host)
     private const long ControlLifetimeMs = 60_000;
 
     private readonly List<ModuleCall> delayed = [];
-    private (ModuleCall Copy, ModuleCall Original, ProbeKind Kind)? running;
+    private (ModuleCall Copy, ModuleCall Original)? running;
     private (CallId Call, CallOutcome Outcome)? kept;
-    private long controlMs;
+
+    // The successful call with the newest record. If it succeeds again, the failures of older or equal records are their own fault.
+    private (ModuleCall Call, long TimeMs)? control;
 
     public bool IsRunning => running is not null;
 
-    /// <summary>The successful call with the newest record. If it succeeds again, the failures of older or equal records are their own fault.</summary>
-    public ModuleCall? Control { get; set; }
+    public bool HasSucceededFor(long recordMs) => control?.Call.RecordMs >= recordMs;
 
-    /// <summary>The timestamp of the newest record whose failures the control can refute.</summary>
-    public long ControlRecordMs { get; private set; }
+    public void Succeeded(ModuleCall call, long nowMs)
+    {
+        if (!HasSucceededFor(call.RecordMs + 1) || nowMs - control?.TimeMs > ControlLifetimeMs) control = (call, nowMs);
+    }
 
-    public static bool Overlap(ModuleCall one, ModuleCall other) =>
-        one.Module.HandlerOf is null ? one.Input.Station == other.Input.Station : one.Id.Shard == other.Id.Shard;
+    /// <summary>Returns the outcome of a call that has already succeeded as a probe. A throttled service might reject its repetition forever.</summary>
+    public CallOutcome? OutcomeOf(ModuleCall call) => kept?.Call == call.Id with { Attempt = 0 } ? kept?.Outcome : null;
 
-    public void Start(ModuleCall call, ProbeKind kind)
+    /// <summary>Repeats the control call, unless it must wait for another call of its station.</summary>
+    public void RunControl(IEnumerable<ModuleCall> others)
+    {
+        if (!IsRunning && control is var (call, _) && !others.Any(other => Overlap(other, call))) Start(call);
+    }
+
+    public void Start(ModuleCall call)
     {
         // Without an id, the probe is not canceled together with the calls of its shard.
-        running = (call with { Id = default, IsProbe = true, TraceParents = [] }, call, kind);
+        running = (call with { Id = default, IsProbe = true, TraceParents = [] }, call);
         host.Run(running.Value.Copy);
     }
 
     /// <summary>Returns the call that the probe has copied, or null if the probe was given up.</summary>
-    public (ModuleCall Call, ProbeKind Kind)? End(ModuleCall probe, in CallOutcome outcome)
+    public ModuleCall? End(ModuleCall probe, in CallOutcome outcome)
     {
-        if (running is not var (copy, original, kind) || !ReferenceEquals(copy, probe)) return null;
-        // A coalescing module can replace the input of a pending call.
-        if (kind == ProbeKind.Oldest && outcome.IsSuccess && (original.Module.HandlerOf is not null || original.Module.Coalesce == CoalescePolicy.Every))
-            kept = (original.Id, outcome);
-        GiveUp();
-        return (original, kind);
+        if (running is not var (copy, original) || !ReferenceEquals(copy, probe)) return null;
+        if (outcome.IsSuccess) kept = (original.Id with { Attempt = 0 }, outcome);
+        Reset(keepsControl: outcome.IsSuccess || !ReferenceEquals(original, control?.Call));
+        return original;
     }
 
     /// <summary>Stops waiting for the running probe.</summary>
-    public void GiveUp()
+    public void Reset(bool keepsControl = false)
     {
+        if (!keepsControl) control = null;
         running = null;
         delayed.ForEach(host.Run);
         delayed.Clear();
-    }
-
-    /// <summary>Returns the outcome of the call if it has already run as a probe.</summary>
-    public CallOutcome? TakeOutcome(ModuleCall call)
-    {
-        if (kept is not { } probed || probed.Call with { Attempt = call.Id.Attempt } != call.Id) return null;
-        kept = null;
-        return probed.Outcome;
     }
 
     /// <summary>Returns true if the call must wait for the running probe. It is then started later.</summary>
@@ -71,9 +69,6 @@ internal sealed class ProbeRunner(ISupervisorHost host)
 
     public void Abandon(Predicate<ModuleCall> isAbandoned) => delayed.RemoveAll(isAbandoned);
 
-    public void Succeeded(ModuleCall call, long recordMs, long nowMs)
-    {
-        if (Control is null || recordMs >= ControlRecordMs || nowMs - controlMs > ControlLifetimeMs)
-            (Control, ControlRecordMs, controlMs) = (call, recordMs, nowMs);
-    }
+    private static bool Overlap(ModuleCall one, ModuleCall other) =>
+        one.Module.HandlerOf is null ? one.Input.Station == other.Input.Station : one.Id.Shard == other.Id.Shard;
 }

@@ -1,68 +1,65 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
-using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Shards.Outages;
 using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Core.Suspensions;
 
-/// <summary>Decides for one module or batch handler whether a failure counts, and when the module is suspended.</summary>
+/// <summary>Drives the <see cref="CircuitBreaker"/> of one module or batch handler from the outcomes of its calls.</summary>
 /// <remarks>
-/// Invariants: Every admitted call gets one outcome, unless its shard was abandoned. A final failure is withheld until a call that started no earlier has
-/// succeeded, or until no more evidence can be expected. A call that fails or is queued during a suspension returns to its shard with its attempt.
+/// Invariant: a failure is final only after a later call and a record that is no older have succeeded, or when no more evidence can be expected.
+/// A wrong decision loses nothing, because a final failure becomes a dead letter.
 /// </remarks>
 internal sealed class SupervisedModule(string name, string node, ISupervisorHost host)
 {
     // How long a failure waits for the next records and for the evidence of other nodes.
     private const long LingerMs = 3_000;
 
-    // How long the module keeps running while the control call is pending.
-    private const long CheckMs = 1_000;
+    // A verification that lasts longer may have outlasted an outage.
+    private const long SlowVerificationMs = 1_000;
 
-    private readonly Dictionary<ModuleCall, Excuse> running = new(new SameCall());
-    private readonly HashSet<ModuleCall> stuck = new(ReferenceEqualityComparer.Instance);
-    private readonly List<Failure> withheld = [];
+    // How long a success counts as recent, and how long a failure waits for the calls of older records.
+    private const long PatienceMs = 60_000;
+    private const int ManyFailures = 100, ReviewMs = 20;
+
+    private readonly AdmittedCalls calls = new(host);
     private readonly OutageEvidence evidence = new(name, node, host);
     private readonly ProbeRunner probes = new(host);
-    private readonly CodeVerdict verdict = new();
+    private CodeVerdict verdict = new();
+    private CircuitState state;
+    private long stateSinceMs, lingerUntilMs;
+    private ModuleConfiguration? module;
+    private (long StartMs, long EndMs)? lastSuccess;
+    private FailureStreak? streak;
+    private CallOutcome lastFailure;
+
+    // Set in the states Open and HalfOpen.
     private Suspension? suspension;
 
-    // The running calls whose failure would be evidence.
-    private int witnesses;
-    private long maxPauseMs, lingerUntilMs, repeatedCalls, failedCalls, lastSuccessStartMs = long.MinValue;
+    public CodeStatus Status => new(verdict.WasCalled, verdict.Successes, verdict.Failures, verdict.Error, calls.Repeated, calls.Failed);
 
-    // Set while the evidence is sufficient, but the control call may still refute it.
-    private long? checkingSinceMs;
-    private bool isSkipping, hasUnprovenCode;
-    private string lastError = "";
+    public bool HasCalls => calls.Running.Count > 0;
 
-    /// <summary>The reason why a running call is repeated if it fails.</summary>
-    private enum Excuse { None, Outage, OldCode }
+    private bool MaySuspend => module?.MaxPauseMs > 0 && state != CircuitState.Disabled;
 
-    private sealed record Failure(ModuleCall Call, CallOutcome Outcome, bool Releases, long StartedMs);
+    private long? VerifiedByMs => state == CircuitState.Verifying ? stateSinceMs + (2 * module!.CallTimeoutMs) : null;
 
-    public FailureAccount Account { get; } = new(name, host);
-
-    public CodeStatus Status => new(verdict.WasCalled, verdict.Successes, verdict.Failures, verdict.Error, repeatedCalls, failedCalls);
-
-    public bool HasCalls => running.Count > 0;
-
-    private bool MaySuspend => maxPauseMs > 0 && !isSkipping;
-
+    /// <summary>Returns true if the host must run the call.</summary>
     public bool Admit(ModuleCall call)
     {
-        (maxPauseMs, evidence.Messenger) = (call.Module.MaxPauseMs, call.Id.Shard);
+        module = call.Module;
+        evidence.Messenger = call.Id.Shard;
         verdict.WasCalled = true;
-        if ((suspension is null ? probes.TakeOutcome(call) : CallOutcome.Deferred) is { } outcome)
+        if ((suspension is null ? probes.OutcomeOf(call) : CallOutcome.Deferred) is { } outcome)
         {
             host.Post(new CallReturned(call.Id, outcome, true));
             return false;
         }
 
         // Code that hangs shows no failure before its first batches are overdue.
-        if (hasUnprovenCode && call.HasWorked && MaySuspend) host.Post(new CallDoubted(call.Id, HasEnded: false));
-        running.Add(call, Excuse.None);
-        if (call.HasWorked) witnesses++;
+        if (verdict.IsUnproven && call.HasWorked && MaySuspend) host.Post(new CallDoubted(call.Id, HasEnded: false));
+        calls.Add(call);
         return !probes.TryDelay(call);
     }
 
@@ -71,257 +68,208 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
     public void Returned(ModuleCall call, in CallOutcome outcome, bool releases, long nowMs)
     {
         var startedMs = nowMs - outcome.DurationMs;
-        if (call.IsProbe)
+        if (call.IsProbe && probes.End(call, outcome) is { } probed)
         {
-            if (probes.End(call, outcome) is var (probed, kind)) ProbeReturned(probed, kind, outcome, startedMs, nowMs);
+            if (outcome.IsSuccess) Succeeded(probed, startedMs, nowMs);
+            else ProbeFailed(probed, outcome, nowMs);
         }
-        else if (running.Remove(call, out var excuse))
+        else if (calls.Remove(call) is { } excuse)
         {
-            if (call.HasWorked) witnesses--;
-            if (outcome.IsSuccess && excuse == Excuse.None) Succeeded(call, null, startedMs, nowMs);
+            if (outcome.IsSuccess && excuse == Excuse.None) Succeeded(call, startedMs, nowMs);
             if (outcome.IsSuccess || outcome.Kind == CallOutcomeKind.Deferred) host.Post(new CallReturned(call.Id, outcome, true));
-            else Failed(new Failure(call, outcome, releases || excuse == Excuse.OldCode, startedMs), excuse, nowMs);
+            else if (excuse == Excuse.None) Failed(new Failure(call, outcome, releases, startedMs), nowMs);
+            else calls.Defer(new Failure(call, outcome, releases || excuse == Excuse.OldCode, startedMs));
         }
 
         Advance(nowMs);
     }
 
-    public void Released(ModuleCall call)
-    {
-        if (stuck.Remove(call)) host.Post(new CallReleased(call.Id));
-        if (withheld.FindIndex(failure => ReferenceEquals(failure.Call, call)) is not (>= 0 and var index)) return;
-        withheld[index] = withheld[index] with { Releases = true };
-        if (call.HasWorked) host.Post(new CallDoubted(call.Id, HasEnded: true));
-    }
+    public void Released(ModuleCall call) => calls.Released(call);
 
-    public void Receive(ReportHeldCalls report, long nowMs)
+    public void Receive(SupervisorEffect effect, long nowMs)
     {
-        (maxPauseMs, evidence.Messenger) = (report.Module.MaxPauseMs, report.Shard);
-        suspension?.Receive(report, nowMs);
-        Advance(nowMs);
-    }
+        if (effect is ReportEvidence(var counted)) evidence.Receive(counted, nowMs);
+        if (effect is ReportHeldCalls report)
+        {
+            (module, evidence.Messenger) = (report.Module, report.Shard);
+            suspension?.Receive(report, lastFailure.IsUnloadable || evidence.IsSufficient(nowMs), nowMs);
+        }
 
-    public void Receive(FailureEvidence ofOtherNode, long nowMs)
-    {
-        evidence.Receive(ofOtherNode, nowMs);
         Advance(nowMs);
     }
 
     public void Abandon(Predicate<ModuleCall> isAbandoned, long nowMs)
     {
-        Forget(isAbandoned);
-        stuck.RemoveWhere(isAbandoned);
-        withheld.RemoveAll(failure => isAbandoned(failure.Call));
+        calls.Abandon(isAbandoned);
+        probes.Abandon(isAbandoned);
         Advance(nowMs);
     }
 
-    /// <summary>Repeats the calls that fail with the previous code, and probes the new code at once. No station waits for previous code that hangs.</summary>
+    /// <summary>Repeats the calls that fail with the previous code, ends a skip, and probes the new code at once if the module is suspended.</summary>
     public void CodeReplaced(long nowMs)
     {
-        // The running calls of code that shows no sign of working probably hang.
-        if (maxPauseMs > 0 && (hasUnprovenCode || suspension is not null || withheld.Exists(failure => failure.Outcome.Kind == CallOutcomeKind.Timeout)))
-        {
-            host.Cancel(running.Keys.ToHashSet<ModuleCall>(ReferenceEqualityComparer.Instance));
-            foreach (var call in running.Keys) host.Post(new CallReturned(call.Id, CallOutcome.Deferred, true));
-            repeatedCalls += running.Count;
-            Forget(_ => true);
-        }
-
+        var mayHang = verdict.IsUnproven || suspension is not null || calls.Withheld.Exists(failure => failure.Outcome.Kind == CallOutcomeKind.Timeout);
+        calls.CodeReplaced(cancelsRunning: mayHang && module?.MaxPauseMs > 0);
+        probes.Abandon(call => !calls.Running.Contains(call));
+        probes.Reset();
         host.Withdraw(name);
-        verdict.Replaced();
-        (hasUnprovenCode, checkingSinceMs, probes.Control) = (true, null, null);
-        ExcuseRunning(Excuse.OldCode);
-        DeferWithheld(_ => true);
-        foreach (var call in stuck) host.Post(new CallReleased(call.Id));
-        stuck.Clear();
-        probes.GiveUp();
-        if (suspension is null) evidence.Clear(nowMs);
+        verdict = new CodeVerdict { IsReplacement = true };
+        if (suspension is null) evidence.Clear();
+        evidence.CountsAllStations |= state == CircuitState.Disabled;
         suspension?.ProbeAtOnce(nowMs);
+        Raise(CircuitEvent.CodeReplaced, nowMs);
         Advance(nowMs);
     }
 
-    /// <summary>Lets calls fail until one succeeds. Returns true if the module was suspended.</summary>
+    /// <summary>Lets calls fail until one succeeds or the code changes. Returns true if the module was suspended.</summary>
     public bool Skip(long nowMs)
     {
         var wasSuspended = suspension is not null;
-        EndWithoutSuccess(SuspensionEnd.Skipped, nowMs);
+        Resume(SuspensionEnd.Skipped, nowMs);
         Advance(nowMs);
         return wasSuspended;
     }
 
-    public ModuleOutage? Describe(bool hasAllStations, long nowMs) => suspension is null && !Account.IsFailing(hasAllStations) ? null
-        : new ModuleOutage(name, suspension is not null, nowMs - (suspension?.SinceMs ?? Account.SinceMs), lastError, suspension?.PausedMs ?? 0, Account.Count);
+    /// <param name="hasAllStations">False if the node may run only the bad stations of a cluster.</param>
+    public ModuleOutage? Describe(bool hasAllStations, long nowMs)
+    {
+        if (suspension is not null) return new(name, true, nowMs - suspension.SinceMs, lastFailure.Reason, suspension.PausedMs, streak?.Count ?? 0);
+        var hasNeverWorked = hasAllStations && lastSuccess is null && streak?.Count >= OutageEvidence.StationsNeeded;
+        return hasNeverWorked || streak is { IsOutage: true } ? new(name, false, nowMs - streak!.SinceMs, lastFailure.Reason, 0, streak.Count) : null;
+    }
 
     /// <summary>Draws the conclusions from the current evidence and time.</summary>
     public void Advance(long nowMs)
     {
-        if (suspension?.Poll(maxPauseMs, evidence.IsSufficient(nowMs), !probes.IsRunning && checkingSinceMs is null, nowMs) is { } end)
-            EndWithoutSuccess(end, nowMs);
-        if (suspension is null) Judge(nowMs);
-        else if (suspension.TakeProbe(nowMs) is var (call, kind)) probes.Start(call, kind);
-        if (checkingSinceMs is not null && (withheld.Count > 0 || suspension is not null)) StartControl();
-        evidence.Share(repeats: suspension is not null || withheld.Count > 0, nowMs);
-        if (Account.DueMs <= nowMs) Account.Flush();
+        if (suspension?.Poll(module!.MaxPauseMs, nowMs) is { } end) Resume(end, nowMs);
+        if (suspension is null && (evidence.Count > 0 || calls.Withheld.Count > 0)) Judge(nowMs);
+        if (state == CircuitState.Open && probes.IsRunning) Raise(CircuitEvent.ProbeStarted, nowMs);
+        evidence.Share(repeats: suspension is not null || calls.Withheld.Count > 0, nowMs);
 
-        var dueMs = suspension?.DueMs ?? (checkingSinceMs + CheckMs) ?? (withheld.Count > 0 && lingerUntilMs > nowMs ? lingerUntilMs : null);
-        if (DueTimes.Earlier(dueMs, DueTimes.Earlier(evidence.DueMs, Account.DueMs)) is { } earliestMs) host.WakeAt(earliestMs);
+        var dueMs = suspension?.DueMs ?? VerifiedByMs ?? (calls.Withheld.Count > 0 && lingerUntilMs > nowMs ? lingerUntilMs : null);
+        if (DueTimes.Earlier(dueMs, evidence.DueMs) is { } earliestMs) host.WakeAt(earliestMs);
     }
 
-    private void Forget(Predicate<ModuleCall> matches)
-    {
-        foreach (var call in running.Keys.Where(call => matches(call)).ToList())
-            if (running.Remove(call) && call.HasWorked) witnesses--;
-        probes.Abandon(matches);
-    }
+    private void Raise(CircuitEvent happened, long nowMs) => (state, stateSinceMs) = (CircuitBreaker.Next(state, happened), nowMs);
 
     private void Judge(long nowMs)
     {
-        if (MaySuspend && evidence.IsSufficient(nowMs))
+        bool IsQuiet() => calls.Witnesses == 0 && nowMs >= lingerUntilMs;
+        // The successes of older records have cleared the evidence of these failures, but have not refuted it.
+        if (IsQuiet()) calls.Withheld.FindAll(failure => AwaitsNewerRecord(failure, nowMs)).ForEach(failure => AddEvidence(failure.Call, nowMs));
+        if (!MaySuspend || !evidence.IsSufficient(nowMs))
         {
-            checkingSinceMs = probes.Control is not null && probes.ControlRecordMs >= evidence.NewestRecordMs ? checkingSinceMs ?? nowMs : null;
-            if (!(nowMs - checkingSinceMs < CheckMs)) Suspend(nowMs);
-            return;
+            if (state == CircuitState.Verifying) Raise(CircuitEvent.EvidenceExpired, nowMs);
+            // A handler that still hangs keeps the next batches from showing an outage.
+            foreach (var failure in !MaySuspend || IsQuiet() ? calls.TakeWithheld(_ => true) : [])
+                Settle(failure, isUndecided: failure is { Releases: false, Call.Module.HandlerOf: not null }, nowMs);
         }
-
-        checkingSinceMs = null;
-        if (withheld.Count > 0 && (!MaySuspend || (witnesses == 0 && nowMs >= lingerUntilMs))) Confirm(long.MaxValue, nowMs);
+        // The first stations of a record may all be bad, so errors are left to the probes. Probes of code that hangs would take too long.
+        else if (!probes.HasSucceededFor(evidence.NewestRecordMs)) Trip(blamesCode: lastFailure.Kind == CallOutcomeKind.Timeout, nowMs);
+        // Calls that hang can keep the control call from starting.
+        else if (nowMs >= VerifiedByMs) Trip(blamesCode: false, nowMs);
+        else if (calls.Withheld.Count > 0)
+        {
+            if (state == CircuitState.Closed) Raise(CircuitEvent.Suspected, nowMs);
+            probes.RunControl(calls.Running);
+        }
     }
 
-    private void StartControl()
-    {
-        if (!probes.IsRunning && probes.Control is { } control && !running.Keys.Any(call => ProbeRunner.Overlap(call, control)))
-            probes.Start(control, ProbeKind.Control);
-    }
-
-    private void Failed(Failure failure, Excuse excuse, long nowMs)
+    private void Failed(Failure failure, long nowMs)
     {
         var call = failure.Call;
-        if (excuse == Excuse.None) AddEvidence(call, failure.Outcome, nowMs);
+        lastFailure = failure.Outcome;
+        // While older records still succeed, the same failures would suspend the module again after each probe.
+        var isKnown = call.IsRepeat && nowMs - lastSuccess?.EndMs < LingerMs && AwaitsNewerRecord(failure, nowMs);
+        if (isKnown) lingerUntilMs = Math.Max(lingerUntilMs, lastSuccess!.Value.EndMs + LingerMs);
+        else AddEvidence(call, nowMs);
+        if (suspension is null && MaySuspend && failure.Outcome.IsUnloadable) Trip(blamesCode: true, nowMs);
         // No other call runs beside an isolated one, so no evidence can arrive. Its repetition is an ordinary call.
-        if (excuse != Excuse.None || suspension is not null || (MaySuspend && call is { IsIsolated: true, HasWorked: true }))
-        {
-            Defer(failure);
-        }
-        else if (MaySuspend && failure.Outcome.IsUnloadable)
-        {
-            checkingSinceMs = null;
-            Suspend(nowMs).IsUnloadable = true;
-            Defer(failure);
-        }
-        else if (MaySuspend && IsFinal(failure))
-        {
-            withheld.Add(failure);
-            if (call.HasWorked) host.Post(new CallDoubted(call.Id, failure.Releases));
-        }
-        else
-        {
-            Deliver(failure, nowMs);
-        }
+        if (suspension is not null || (MaySuspend && call is { IsIsolated: true, HasWorked: true })) calls.Defer(failure);
+        else if (!failure.IsFinal) calls.Post(failure);
+        else if (MaySuspend) calls.Withhold(failure);
+        else Settle(failure, isUndecided: false, nowMs);
     }
 
-    private void AddEvidence(ModuleCall call, in CallOutcome outcome, long nowMs)
+    private void ProbeFailed(ModuleCall call, in CallOutcome outcome, long nowMs)
     {
-        lastError = outcome.Reason;
-        suspension?.IsUnloadable = outcome.IsUnloadable;
-        if (evidence.Add(call, nowMs)) lingerUntilMs = nowMs + LingerMs;
+        if (state != CircuitState.HalfOpen) return;
+        Raise(CircuitEvent.ProbeEnded, nowMs);
+        if (outcome.Kind == CallOutcomeKind.Deferred) return;
+        lastFailure = outcome;
+        AddEvidence(call, nowMs);
+        if (!HasCalls) verdict.ProbeFailed(lastFailure.Reason);
+        host.Renew(name);
     }
 
-    private void ProbeReturned(ModuleCall call, ProbeKind kind, in CallOutcome outcome, long startedMs, long nowMs)
+    private void AddEvidence(ModuleCall call, long nowMs)
     {
-        if (outcome.IsSuccess)
+        if (evidence.Add(call)) lingerUntilMs = nowMs + LingerMs;
+    }
+
+    private bool AwaitsNewerRecord(Failure failure, long nowMs) => failure.Call.HasWorked && !probes.HasSucceededFor(failure.Call.PlausibleRecordMs)
+        && nowMs - failure.StartedMs < PatienceMs + failure.Outcome.DurationMs;
+
+    private void Succeeded(ModuleCall call, long startedMs, long nowMs)
+    {
+        var wasSlow = state == CircuitState.Verifying && nowMs - stateSinceMs >= SlowVerificationMs;
+        // Thousands of failures can wait for a backlog, so not every success reviews them.
+        var isReviewDue = state != CircuitState.Closed || calls.Withheld.Count < ManyFailures || nowMs / ReviewMs != lastSuccess?.EndMs / ReviewMs;
+        var previousStartMs = lastSuccess?.StartMs ?? long.MinValue;
+        lastSuccess = (Math.Max(previousStartMs, startedMs), nowMs);
+        streak = null;
+        evidence.CountsAllStations = false;
+        probes.Succeeded(call, nowMs);
+        verdict.Succeeded();
+        Resume(SuspensionEnd.Success, nowMs);
+        if (calls.Withheld.Count > 0 && isReviewDue) SettleRefuted(wasSlow, previousStartMs, nowMs);
+    }
+
+    private void SettleRefuted(bool wasSlow, long previousStartMs, long nowMs)
+    {
+        // A timeout during which no call has succeeded also suggests a short outage.
+        bool IsUndecided(Failure failure) => wasSlow || (failure.Outcome.Kind == CallOutcomeKind.Timeout && previousStartMs < failure.StartedMs);
+        bool IsDue(Failure failure) => (IsUndecided(failure) && !failure.Call.IsRepeat) || !AwaitsNewerRecord(failure, nowMs);
+        foreach (var failure in calls.TakeWithheld(failure => (wasSlow || failure.StartedMs <= lastSuccess?.StartMs) && IsDue(failure)))
+            Settle(failure, IsUndecided(failure), nowMs);
+        if (calls.Withheld.Exists(failure => AwaitsNewerRecord(failure, nowMs))) lingerUntilMs = nowMs + LingerMs;
+    }
+
+    // An undecided call is repeated once.
+    private void Settle(Failure failure, bool isUndecided, long nowMs)
+    {
+        if (isUndecided && MaySuspend && failure.Call is { HasWorked: true, IsRepeat: false })
         {
-            Succeeded(call, kind, startedMs, nowMs);
+            calls.Defer(failure);
             return;
         }
 
-        if (suspension is not null && outcome.Kind != CallOutcomeKind.Deferred)
-        {
-            AddEvidence(call, outcome, nowMs);
-            verdict.ProbeFailed(lastError);
-        }
-
-        if (kind != ProbeKind.Control) return;
-        (probes.Control, checkingSinceMs) = (null, null);
-        if (suspension is not null) DeferWithheld(_ => true);
+        var isDuringOutage = state == CircuitState.Disabled || evidence.Count >= OutageEvidence.StationsNeeded;
+        streak ??= new FailureStreak(nowMs);
+        if (streak.Add(failure.Call, isDuringOutage, nowMs - lastSuccess?.EndMs < PatienceMs)) host.Renew(name);
+        verdict.Failures++;
+        calls.Post(failure);
     }
 
-    private void Succeeded(ModuleCall call, ProbeKind? kind, long startedMs, long nowMs)
+    private void Trip(bool blamesCode, long nowMs)
     {
-        // The newest input follows all failed ones, even if a producer's clock says otherwise.
-        probes.Succeeded(call, kind is ProbeKind.Newest or ProbeKind.Control ? Math.Max(call.RecordMs, evidence.NewestRecordMs) : call.RecordMs, nowMs);
-        if (suspension is not null) Resume(SuspensionEnd.Success, restoresAttempts: checkingSinceMs is null, nowMs);
-        Account.Succeeded(nowMs);
-        verdict.Succeeded();
-        (isSkipping, hasUnprovenCode, checkingSinceMs) = (false, false, null);
-        evidence.Clear(nowMs);
-        if (withheld.Count > 0) Confirm(startedMs, nowMs);
-        lastSuccessStartMs = Math.Max(lastSuccessStartMs, startedMs);
-    }
-
-    private Suspension Suspend(long nowMs)
-    {
-        suspension = new Suspension(name, host, nowMs);
-        verdict.Suspended(lastError, isConfirmed: checkingSinceMs is null);
+        Raise(CircuitEvent.Tripped, nowMs);
+        suspension = new Suspension(name, host, probes, nowMs);
+        if (blamesCode) verdict.Error = lastFailure.Reason;
         host.Post(new ModuleSuspended(name));
-        host.Report(new SuspensionBegan(name, lastError));
-        Account.BlameOutage(nowMs);
-        // A call that has already failed twice is left to the control call. Otherwise the calls of a bad record would be repeated forever.
-        DeferWithheld(failure => checkingSinceMs is null || !failure.Call.IsRepeat);
-        return suspension;
+        host.Report(new SuspensionBegan(name, lastFailure.Reason));
+        calls.TakeWithheld(_ => true).ForEach(calls.Defer);
     }
 
-    private void EndWithoutSuccess(SuspensionEnd cause, long nowMs)
+    private void Resume(SuspensionEnd cause, long nowMs)
     {
-        isSkipping = cause != SuspensionEnd.NoEvidence;
-        if (!isSkipping) evidence.Clear(nowMs);
-        if (suspension is not null) Resume(cause, restoresAttempts: true, nowMs);
-    }
-
-    private void Resume(SuspensionEnd cause, bool restoresAttempts, long nowMs)
-    {
-        host.Post(new ModuleResumed(name, restoresAttempts));
-        host.Report(new SuspensionEnded(name, cause, nowMs - suspension!.SinceMs));
+        var happened = cause == SuspensionEnd.NoEvidence ? CircuitEvent.EvidenceExpired : CircuitEvent.GaveUp;
+        Raise(cause == SuspensionEnd.Success ? CircuitEvent.Succeeded : happened, nowMs);
+        if (state == CircuitState.Closed) evidence.Clear();
+        if (suspension is null) return;
+        host.Post(new ModuleResumed(name));
+        host.Report(new SuspensionEnded(name, cause, nowMs - suspension.SinceMs));
         suspension = null;
-        ExcuseRunning(Excuse.Outage);
+        calls.ExcuseRunning(Excuse.Outage);
     }
-
-    private void ExcuseRunning(Excuse excuse)
-    {
-        foreach (var call in running.Where(entry => entry.Value < excuse).Select(entry => entry.Key).ToList()) running[call] = excuse;
-    }
-
-    // Ends the wait of the failures that started up to this time.
-    private void Confirm(long untilMs, long nowMs) => withheld.RemoveAll(failure =>
-    {
-        if (failure.StartedMs > untilMs) return false;
-        // No call has succeeded while this one hung, which suggests a short outage. A handler that still hangs keeps the next batches from showing one.
-        var isUndecided = untilMs == long.MaxValue ? failure is { Releases: false, Call.Module.HandlerOf: not null } : lastSuccessStartMs < failure.StartedMs;
-        if (isUndecided && MaySuspend && failure is { Outcome.Kind: CallOutcomeKind.Timeout, Call: { HasWorked: true, IsRepeat: false } }) Defer(failure);
-        else Deliver(failure, nowMs);
-        return true;
-    });
-
-    private void DeferWithheld(Predicate<Failure> matches)
-    {
-        withheld.FindAll(matches).ForEach(Defer);
-        withheld.RemoveAll(matches);
-    }
-
-    private void Defer(Failure failure) => Post(failure, CallOutcome.Deferred with { Reason = failure.Outcome.Reason });
-
-    private void Deliver(Failure failure, long nowMs)
-    {
-        if (IsFinal(failure)) Account.Add(failure.Call, isSkipping || evidence.Count >= OutageEvidence.StationsNeeded, nowMs);
-        Post(failure, failure.Outcome);
-    }
-
-    private void Post(Failure failure, CallOutcome outcome)
-    {
-        if (outcome.Kind == CallOutcomeKind.Deferred || !IsFinal(failure)) repeatedCalls++;
-        else (failedCalls, verdict.Failures) = (failedCalls + 1, verdict.Failures + 1);
-        if (!failure.Releases) stuck.Add(failure.Call);
-        host.Post(new CallReturned(failure.Call.Id, outcome, failure.Releases));
-    }
-
-    private static bool IsFinal(Failure failure) => !Stations.AttemptPolicy.IsRetried(failure.Call.Module, failure.Call.Id.Attempt, failure.Outcome);
 }

@@ -5,7 +5,7 @@ using Analytics.Actors.Core.Shards.Outages;
 namespace Analytics.Actors.Core.Suspensions;
 
 /// <summary>The timers of one suspension: it polls the shards, chooses the probes, and measures how long reading is paused.</summary>
-internal sealed class Suspension(string module, ISupervisorHost host, long sinceMs)
+internal sealed class Suspension(string module, ISupervisorHost host, ProbeRunner probes, long sinceMs)
 {
     private const long PollMs = 1_000, FirstProbeMs = 1_000, ProbeMaxMs = 10_000;
 
@@ -15,75 +15,55 @@ internal sealed class Suspension(string module, ISupervisorHost host, long since
     // Longer than a failover, during which the evidence of a node's stations is missing.
     private const long UnfoundedMs = 30_000;
 
-    private long polledMs = sinceMs, reportedMs = sinceMs, foundedMs = sinceMs;
-    private long probeDueMs = sinceMs + FirstProbeMs, intervalMs = FirstProbeMs, pollDueMs = sinceMs;
-    private long? offersDueMs;
+    private long polledMs = sinceMs, foundedMs = sinceMs;
+    private (long DueMs, long IntervalMs) backoff = (sinceMs + FirstProbeMs, FirstProbeMs);
+    private ProbeKind requested = ProbeKind.Newest;
     private ModuleCall? offer;
-    private bool isAskingForProbe, isPaused, hasWorked, othersWork;
+    private bool isPaused, hasWorked, othersWork;
 
     public long SinceMs { get; } = sinceMs;
 
+    public long DueMs { get; private set; } = sinceMs;
+
     public long PausedMs { get; private set; }
 
-    /// <summary>True if the last failure was one to load the code.</summary>
-    public bool IsUnloadable { get; set; }
+    public void ProbeAtOnce(long nowMs) => backoff = (DueMs = nowMs, FirstProbeMs / 2);
 
-    public ProbeKind NextKind { get; private set; }
-
-    public long DueMs => Math.Min(pollDueMs, offersDueMs ?? long.MaxValue);
-
-    public void ProbeAtOnce(long nowMs)
+    /// <param name="isFounded">True if enough stations have failed, or if the code cannot be loaded.</param>
+    public void Receive(ReportHeldCalls report, bool isFounded, long nowMs)
     {
-        (probeDueMs, pollDueMs, intervalMs, NextKind) = (nowMs, nowMs, FirstProbeMs / 2, ProbeKind.Oldest);
-        (offer, offersDueMs, isAskingForProbe) = (null, null, false);
-    }
-
-    public void Receive(ReportHeldCalls report, long nowMs)
-    {
-        reportedMs = nowMs;
+        if (isFounded) foundedMs = nowMs;
         isPaused |= report.IsPaused;
         hasWorked |= report.HasWorked;
         othersWork |= report.OthersWork;
-        if (!isAskingForProbe || report.Offer is not { } call) return;
-        offersDueMs ??= nowMs + OffersMs;
+        if (report.Offer is not { } call || backoff.DueMs > nowMs || probes.IsRunning) return;
+        DueMs = Math.Min(DueMs, nowMs + OffersMs);
         if (offer is null || Rank(call).CompareTo(Rank(offer)) > 0) offer = call;
     }
 
-    /// <summary>Polls the shards if that is due. Returns the reason if the suspension must end.</summary>
-    /// <param name="isFounded">True if enough stations have failed.</param>
-    /// <param name="mayProbe">False while a probe is running.</param>
-    public SuspensionEnd? Poll(long maxPauseMs, bool isFounded, bool mayProbe, long nowMs)
+    /// <summary>Starts the best offer as a probe and polls the shards, if that is due. Returns the reason if the suspension must end.</summary>
+    public SuspensionEnd? Poll(long maxPauseMs, long nowMs)
     {
-        if (nowMs < pollDueMs) return null;
+        if (nowMs < DueMs) return null;
         if (isPaused) PausedMs += nowMs - polledMs;
-        if (isFounded || IsUnloadable) foundedMs = nowMs;
         if (PausedMs >= maxPauseMs) return SuspensionEnd.MaxPause;
         if (isPaused && !hasWorked && othersWork) return SuspensionEnd.NeverWorked;
-        if (nowMs - Math.Min(foundedMs, reportedMs) >= UnfoundedMs) return SuspensionEnd.NoEvidence;
+        if (nowMs - foundedMs >= UnfoundedMs) return SuspensionEnd.NoEvidence;
+        if (offer is not null)
+        {
+            probes.Start(offer);
+            backoff.IntervalMs = Math.Min(2 * backoff.IntervalMs, ProbeMaxMs);
+            backoff.DueMs = polledMs + backoff.IntervalMs;
+        }
 
-        (isPaused, polledMs) = (false, nowMs);
-        pollDueMs = probeDueMs > nowMs ? Math.Min(probeDueMs, nowMs + PollMs) : nowMs + PollMs;
-        // The previous request has had no offer.
-        if (isAskingForProbe && offer is null) Alternate();
-        isAskingForProbe = mayProbe && probeDueMs <= nowMs;
+        (offer, isPaused, polledMs, DueMs) = (null, false, nowMs, nowMs + PollMs);
+        var needsProbe = backoff.DueMs <= nowMs && !probes.IsRunning;
+        if (needsProbe) requested = requested == ProbeKind.Oldest ? ProbeKind.Newest : ProbeKind.Oldest;
         // Calls can enter the queue after the suspension began, for example when their worker process dies.
         host.Withdraw(module);
-        host.Post(new HeldCallsRequested(module, isAskingForProbe ? NextKind : null));
+        host.Post(new HeldCallsRequested(module, needsProbe ? requested : null));
         return null;
     }
 
-    public (ModuleCall Call, ProbeKind Kind)? TakeProbe(long nowMs)
-    {
-        if (!(offersDueMs <= nowMs)) return null;
-        var taken = (offer!, NextKind);
-        (offer, offersDueMs, isAskingForProbe) = (null, null, false);
-        Alternate();
-        intervalMs = Math.Min(2 * intervalMs, ProbeMaxMs);
-        probeDueMs = polledMs + intervalMs;
-        return taken;
-    }
-
-    private void Alternate() => NextKind = NextKind == ProbeKind.Oldest ? ProbeKind.Newest : ProbeKind.Oldest;
-
-    private (bool, long) Rank(ModuleCall call) => (call.HasWorked, NextKind == ProbeKind.Oldest ? -call.RecordMs : call.RecordMs);
+    private (bool, long) Rank(ModuleCall call) => (call.HasWorked, requested == ProbeKind.Oldest ? -call.RecordMs : call.RecordMs);
 }

@@ -12,6 +12,8 @@ internal static class NodeShutdown
         var historyStopped = running?.History.StopAsync();
         if (running is not null)
         {
+            running.Admin.FailedCalls.Dispose();
+            running.Admin.FailedCallReport.Dispose();
             // The store rejects all work of a node that was declared down.
             if (connections.Registrar.IsDown) running.Executors.LoseAll(context.Options.Shards);
             await deadline.WithinAsync(0.1, running.Watchdog.DisposeAsync().AsTask(), running.ConfigurationWatcher.DisposeAsync().AsTask())
@@ -27,7 +29,6 @@ internal static class NodeShutdown
             if (!running.Outputs.Flush(deadline.Until(0.9)) && running.Outputs.InFlightCount is > 0 and var unsent)
                 unfinished.Add($"{unsent} records were not acknowledged and will be sent again");
             running.Executors.Dispose();
-            running.Calls?.ReportLostCalls();
         }
 
         if (await deadline.WithinAsync(0.95, running?.Sources?.Hub.DisposeAsync().AsTask(), connections.Brokers.DisposeAsync().AsTask())

@@ -3,6 +3,7 @@ using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Core.Fetching;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Replays;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Schemas;
@@ -108,6 +109,8 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         var executors = new ShardExecutors(
             CreateNodeSettings(settings.Value), router, targets, context.Observer, options.NodeId, dependencies.RebalanceDelay, dependencies.Time);
         context.Observer.Metrics.Executors.Loads = executors.ReadLoads;
+        var failedCalls = new FailedCallReport(
+            dependencies.Store, () => router.Runs(ReplayUploads.Owner) ? context.Pipeline : null, context.Observer.CallsLost, TimeProvider.System);
         return new RunningNode(settings, context.Observer, dependencies.Time)
         {
             Shards = router,
@@ -124,7 +127,8 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
                 new PositionSetter(settings, dependencies.Store, connections.Lookup, sources?.Opener, dependencies.Time),
                 new DeadLetterService(
                     options.NodeId, connections.Store.ShardsEver, settings, limits, router, dependencies.Store, dependencies.Time, context.Logger),
-                new StationService(options, router, dependencies.Store, dependencies.Time)),
+                new StationService(options, router, dependencies.Store, dependencies.Time),
+                new FailedCallService(options, router, pool, dependencies.Store, failedCalls.Invalidate, dependencies.Time), failedCalls),
             History = CreateHistory(),
             Failure = sources is null ? executors.Completion : Task.WhenAny(executors.Completion, sources.Hub.Completion).Unwrap(),
         };
@@ -142,7 +146,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
 
     private SupervisedPool CreatePool(PipelineConfiguration pipeline)
     {
-        var log = new SuspensionLog(context.Logger, context.Observer, () => context.Pipeline);
+        var log = new SuspensionLog(context.Logger, context.Observer);
         var pool = new SupervisedPool(
             options.NodeId,
             report => new ModulePool(context.Modules.Use(pipeline), options.Pools, report, context.Observer.CallFinished,
@@ -194,6 +198,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         BusyCallsOf = options.BusyCallsOf,
         CallBytesMax = options.Limits.CallBytes,
         DeadLetterTtlMs = (long)options.DeadLetters.Kept.TotalMilliseconds,
+        FailedCallBytesMax = options.DeadLetters.BytesPerModule,
         DeadLettersMax = options.DeadLetters.KeptPerShard,
         StationsMax = options.Limits.Entities,
         PassivateAfterMs = (long)options.Limits.PassivateAfter.TotalMilliseconds,

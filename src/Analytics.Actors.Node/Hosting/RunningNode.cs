@@ -82,4 +82,5 @@ internal sealed record SourceReaders(SourceOpener Opener, SourceHub Hub);
 
 /// <summary>The services that execute the commands of operators.</summary>
 internal sealed record AdminServices(
-    ConfigurationService Configurations, DeploymentService Deployments, PositionSetter Positions, DeadLetterService DeadLetters, StationService Stations);
+    ConfigurationService Configurations, DeploymentService Deployments, PositionSetter Positions, DeadLetterService DeadLetters, StationService Stations,
+    FailedCallService FailedCalls, FailedCallReport FailedCallReport);

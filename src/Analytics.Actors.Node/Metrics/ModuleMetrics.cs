@@ -15,7 +15,7 @@ internal sealed class ModuleMetrics
         Gauge("data_analysis_module_suspended", module => module.Outage is { IsSuspended: true } ? 1 : 0,
             "By module: 1 while a module or batch handler is suspended on this node, otherwise 0. Its calls wait.");
         Gauge("data_analysis_module_failing", module => module.Outage is { IsSuspended: false } ? 1 : 0,
-            "By module: 1 while all its recent calls fail on this node and it is not suspended, otherwise 0. Its results are lost.");
+            "By module: 1 while all its recent calls fail on this node and it is not suspended, otherwise 0. Its calls become dead letters.");
         Gauge("data_analysis_module_outage_seconds", module => module.Outage?.ForMs / 1_000 ?? 0,
             "By module: seconds since a module or batch handler was suspended or began to fail on this node, or 0 if it works.");
         Gauge("data_analysis_module_rolled_back", module => module.IsRolledBack ? 1 : 0,

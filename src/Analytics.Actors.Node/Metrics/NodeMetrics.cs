@@ -29,8 +29,9 @@ internal sealed class NodeMetrics : IDisposable
     public const string MeterName = "Analytics.Actors";
 
     private readonly Meter meter = new(MeterName);
+    private readonly ConcurrentDictionary<string, bool> calledModules = new(StringComparer.Ordinal);
     private readonly Counter<long> processed, errors, batchSuccess, batchEmpty, batchRevisions, batchForgotten, batchLateOutcomes, fetched,
-        records, results, deadLetters, gaps, gapRecords, missingRecords, lateItems, warnings, withoutValue, dependencyInputs, checkpointFailures,
+        records, results, calls, deadLetters, gaps, gapRecords, missingRecords, lateItems, warnings, withoutValue, dependencyInputs, checkpointFailures,
         skipped, outOfOrder, notAwaited;
     private readonly Histogram<double> shardMoveSeconds, processingSeconds, availabilityRatio, callSeconds, produceSeconds, checkpointSeconds;
     private readonly Histogram<long> batchStations, checkpointBytes, checkpointShards;
@@ -89,6 +90,8 @@ internal sealed class NodeMetrics : IDisposable
         records = meter.CreateCounter<long>("data_analysis_records_total", null,
             "Station events applied, by topic. A record counts once for each station in it, and a global record counts once for each shard.");
         results = meter.CreateCounter<long>("data_analysis_results_total", null, "Results that each module has returned.");
+        calls = meter.CreateCounter<long>("data_analysis_calls_total", null,
+            "Calls of modules and batch handlers, by module and final outcome after all retries: result, nothing (no result), error or timeout.");
         callSeconds = Seconds("data_analysis_call_seconds",
             "Duration of each module call attempt in seconds, by module and outcome: result, nothing (no result), error or timeout.");
         produceSeconds = Seconds("data_analysis_produce_seconds", "Seconds from producing a Kafka record to its acknowledgement, by topic.");
@@ -295,6 +298,10 @@ internal sealed class NodeMetrics : IDisposable
     public void InputsProcessed(string module, CallOutcomeKind outcome, int count = 1)
     {
         processed.Add(count);
+        // Prometheus shows no increase for the first value of a series, which may be a whole burst of failures.
+        if (!calledModules.ContainsKey(module) && calledModules.TryAdd(module, true))
+            foreach (var kind in Enum.GetValues<CallOutcomeKind>()) calls.Add(0, Module(module), new KeyValuePair<string, object?>("outcome", kind.Label()));
+        calls.Add(count, Module(module), new KeyValuePair<string, object?>("outcome", outcome.Label()));
         if (outcome == CallOutcomeKind.Result) results.Add(count, Module(module));
         else if (outcome == CallOutcomeKind.Error) Error("call_error", count);
         else if (outcome == CallOutcomeKind.Timeout) Error("call_timeout", count);

@@ -40,20 +40,24 @@ internal static class ModuleAssembly
     public static IModule Create(
         string path, string typeName, string? settings, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>>? tables = null,
         bool isHandler = false, List<string>? unused = null) =>
-        Load(path, assembly =>
+        Load(path, assembly => [Construct(Find(assembly, path, typeName, isHandler), settings, tables, isHandler, unused)])[0];
+
+    /// <summary>Creates another instance of a type that <see cref="Create"/> has loaded.</summary>
+    /// <exception cref="ModuleLoadException">The constructor has failed.</exception>
+    public static IModule CreateAgain(
+        Type type, string? settings, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> tables, bool isHandler, List<string>? unused)
     {
-        var type = Find(assembly, path, typeName, isHandler);
-        if (type.GetConstructors() is not [{ } constructor] || constructor.GetParameters().Length > 1)
-            throw new ModuleLoadException($"{typeName} must have exactly one public constructor, with no parameters or with one parameter for its settings");
-        object[] arguments = [];
-        if (constructor.GetParameters() is [{ } parameter])
-            arguments = [Read(parameter.ParameterType, settings ?? "{}", tables ?? new Dictionary<string, IReadOnlyDictionary<string, string>>(), unused)];
-        else if (unused is not null) unused.AddRange(JsonNode.Parse(settings ?? "{}")!.AsObject().Select(setting => setting.Key));
-        else if (settings is not (null or "{}"))
-            throw new ModuleLoadException($"settings: {typeName} accepts no settings because its constructor has no parameter");
-        var created = constructor.Invoke(arguments);
-        return [isHandler ? new HandlerModule((IBatchHandler)created) : (IModule)created];
-    })[0];
+        try
+        {
+            var module = Construct(type, settings, tables, isHandler, unused);
+            Contexts.Add(module, (LoadContext)AssemblyLoadContext.GetLoadContext(type.Assembly)!);
+            return module;
+        }
+        catch (Exception problem) when (problem is not ModuleLoadException)
+        {
+            throw new ModuleLoadException(problem.GetBaseException().Message, problem);
+        }
+    }
 
     /// <summary>Creates modules from an assembly in its own load context. A failure becomes a one-line <see cref="ModuleLoadException"/>.</summary>
     public static IReadOnlyList<IModule> Load(string path, Func<Assembly, IReadOnlyList<IModule>> make)
@@ -87,6 +91,21 @@ internal static class ModuleAssembly
 
     /// <summary>Returns the public module types, sorted by name.</summary>
     public static IEnumerable<Type> ModulesOf(Assembly assembly) => TypesOf(assembly, typeof(IModule));
+
+    private static IModule Construct(
+        Type type, string? settings, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>>? tables, bool isHandler, List<string>? unused)
+    {
+        if (type.GetConstructors() is not [{ } constructor] || constructor.GetParameters().Length > 1)
+            throw new ModuleLoadException($"{type} must have exactly one public constructor, with no parameters or with one parameter for its settings");
+        object[] arguments = [];
+        if (constructor.GetParameters() is [{ } parameter])
+            arguments = [Read(parameter.ParameterType, settings ?? "{}", tables ?? new Dictionary<string, IReadOnlyDictionary<string, string>>(), unused)];
+        else if (unused is not null) unused.AddRange(JsonNode.Parse(settings ?? "{}")!.AsObject().Select(setting => setting.Key));
+        else if (settings is not (null or "{}"))
+            throw new ModuleLoadException($"settings: {type} accepts no settings because its constructor has no parameter");
+        var created = constructor.Invoke(arguments);
+        return isHandler ? new HandlerModule((IBatchHandler)created) : (IModule)created;
+    }
 
     private static IEnumerable<Type> TypesOf(Assembly assembly, Type contract) => assembly.GetExportedTypes()
         .Where(type => type is { IsAbstract: false, ContainsGenericParameters: false } && contract.IsAssignableFrom(type))

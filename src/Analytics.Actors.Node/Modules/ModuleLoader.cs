@@ -22,9 +22,6 @@ internal sealed class ModuleLoader(
     public const string WindowsAdvice =
         "Python modules do not run on Windows. Install WSL 2 with \"wsl --install\", and run analytics in its Linux distribution";
 
-    public const string DeployedAdvice =
-        "the code is deployed, so it does not come from the node's files. Run \"analytics modules deploy\" or \"analytics modules rollback\"";
-
     private readonly Lock gate = new();
     private readonly List<PythonModule> retired = [];
     private readonly Dictionary<string, PreparedModule> prepared = new(StringComparer.Ordinal);
@@ -93,14 +90,13 @@ internal sealed class ModuleLoader(
         return (problems, loaded.ToDictionary(entry => entry.Key, entry => ModuleVersions.NewestOf(entry.Value.Module), StringComparer.Ordinal));
     }
 
-    /// <summary>Loads a module and its batch handler from their current files. Both keep their previous code unless both can be loaded.</summary>
+    /// <summary>Loads a module and its batch handler again, from their files or their deployed archive. Both change only if both load.</summary>
     /// <returns>Why the code cannot be loaded, or null if the next <see cref="Use"/> returns the new code.</returns>
     public async Task<string?> ReloadAsync(string name)
     {
         List<ModuleConfiguration> declared;
         lock (gate) declared = [.. modules.Values.Select(entry => entry.Made).Where(module => (module.HandlerOf ?? module.Name) == name)];
         if (declared.Count == 0) return "the module has no \"code\" in the pipeline, so there is nothing to reload";
-        if (declared[0].Code!.DeployedFolder is not null) return DeployedAdvice;
 
         // The operator receives the reason for a failure. It must not affect the health of the code that still runs.
         var isLoaded = false;
@@ -121,7 +117,7 @@ internal sealed class ModuleLoader(
         {
             foreach (var (module, made) in declared.Zip(loaded.Select(one => one.Module!)))
             {
-                if (made is VersionedModule versioned) logger.ModuleAssemblyLoaded(module.Name, versioned.Version);
+                if (made is IVersionedModule versioned) logger.ModuleAssemblyLoaded(module.Name, versioned.Version);
                 // Another version of the pipeline may have been applied in the meantime.
                 var isCurrent = modules.TryGetValue(module.Name, out var now) && IsSame(now.Made, module);
                 Retire(isCurrent ? now.Module : made);
@@ -245,7 +241,7 @@ internal sealed class ModuleLoader(
         try
         {
             var made = ready?.Start() ?? CreateAsync(module, codeTables, warn).GetAwaiter().GetResult();
-            if (made is VersionedModule loaded) logger.ModuleAssemblyLoaded(module.Name, loaded.Version);
+            if (made is IVersionedModule loaded) logger.ModuleAssemblyLoaded(module.Name, loaded.Version);
             if (made is PythonModule python) _ = python.Workers.LoadAsync();
             return made;
         }
@@ -273,14 +269,19 @@ internal sealed class ModuleLoader(
             return new PythonModule(module, python, limitsOf(module.Pool), new WorkerLog(module.Name, logger, onWarning, time), time);
         }
 
+        var isHandler = module.HandlerOf is not null;
         // A constructor that hangs cannot be stopped, so it gets a thread that can be abandoned.
         var creation = Task.Factory.StartNew(
             () => ModuleVersions.Create(module, files,
-                unused => ModuleAssembly.Create(file, module.Code.Name, settings, tables, module.HandlerOf is not null, unused)),
+                unused => ModuleAssembly.Create(file, module.Code.Name, settings, tables, isHandler, unused)),
             CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
         try
         {
-            return await creation.WaitAsync(WorkerGroup.StartLimit, time).ConfigureAwait(false);
+            var first = await creation.WaitAsync(WorkerGroup.StartLimit, time).ConfigureAwait(false);
+            var type = HandlerModule.TypeOf(first.Code);
+            return new RenewableModule(
+                first, () => ModuleVersions.Create(module, files, unused => ModuleAssembly.CreateAgain(type, settings, tables, isHandler, unused)),
+                TimeSpan.FromMilliseconds(module.CallTimeoutMs), onWarning, time);
         }
         catch (TimeoutException)
         {
@@ -290,7 +291,7 @@ internal sealed class ModuleLoader(
 
     private void Retire(IModule? module)
     {
-        if (module is VersionedModule) ModuleAssembly.ReleaseTypes();
+        if (module is IVersionedModule) ModuleAssembly.ReleaseTypes();
         if (module is not PythonModule python) return;
         python.Workers.Retire();
         retired.RemoveAll(gone => gone.Workers is { Status.Processes.Count: 0, Waiting.Count: 0 });

@@ -38,12 +38,12 @@ internal static class ModuleVersions
 
     /// <summary>Returns a module whose results have a version. A module that the application provides gets the version of its assembly.</summary>
     public static IModule WithVersion(IModule module) =>
-        module is VersionedModule or SampleModule or MissingModule or IExecutorModule ? module : new VersionedModule(module, Hash([CodeOf(module)]));
+        module is IVersionedModule or SampleModule or MissingModule or IExecutorModule ? module : new VersionedModule(module, Hash([CodeOf(module)]));
 
     /// <summary>Returns the versions in which a module currently runs. Empty if the module is not loaded.</summary>
     public static IReadOnlyList<string> Of(IModule? module) => module switch
     {
-        VersionedModule versioned => [versioned.Version],
+        IVersionedModule versioned => [versioned.Version],
         SampleModule { Version: { } version } => [version],
         PythonModule { Workers.Status: { Version: { } newest } status } => status.Versions.Count > 0 ? status.Versions : [newest],
         _ => [],

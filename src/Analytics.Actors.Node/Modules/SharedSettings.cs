@@ -15,7 +15,7 @@ internal static class SharedSettings
     private static IReadOnlyList<string> UnusedBy(IModule? module) => module switch
     {
         PythonModule python => python.Workers.Code?.UnusedSettings ?? [],
-        VersionedModule versioned => versioned.UnusedSettings,
+        RenewableModule versioned => versioned.UnusedSettings,
         _ => [],
     };
 }

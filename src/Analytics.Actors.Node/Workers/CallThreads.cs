@@ -162,29 +162,37 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
 
     private async ValueTask<CallOutcome> RunAsync(ScheduledCall call, CancellationToken cancellation)
     {
+        if (InstanceFor(call) is not { } module) return CallOutcome.WithoutCodeFor(call.Call);
+        CallOutcome outcome;
         try
         {
-            if (call.Code is not { } module) return CallOutcome.WithoutCodeFor(call.Call);
             // The thread has no activity of its own, and this one applies only until the method returns.
             if (call.Trace() is { } activity) Activity.Current = activity;
             var result = module.CallAsync(call.Call.Input, cancellation);
             CrashPoint.Reached(CrashPoint.ModuleRunning);
-            return CallOutcome.Of(await result.ConfigureAwait(false));
+            outcome = CallOutcome.Of(await result.ConfigureAwait(false));
         }
         catch (Exception failure)
         {
-            return ModuleErrors.Outcome(failure, call.Code);
+            outcome = ModuleErrors.Outcome(failure, module);
         }
+
+        (call.Code as IInstanceSource)?.Returned(module, outcome.IsSuccess && !cancellation.IsCancellationRequested);
+        return outcome;
     }
+
+    // A replayed call has failed before, so it is no test of a new instance.
+    private static IModule? InstanceFor(ScheduledCall call) => call is { Code: IInstanceSource source, Call.IsReplay: false } ? source.Take() : call.Code;
 
     private async Task RunAsync(ScheduledCall call, CallGroup group, CancellationToken cancellation)
     {
         CallOutcome[]? outcomes = null;
         CallOutcome error = default;
+        var module = InstanceFor(call);
         try
         {
             if (call.Trace() is { } activity) Activity.Current = activity;
-            var returned = VectorizedCode.CallAsync(call.Code, group.Inputs(), cancellation);
+            var returned = VectorizedCode.CallAsync(module, group.Inputs(), cancellation);
             CrashPoint.Reached(CrashPoint.ModuleRunning);
             outcomes = await returned.ConfigureAwait(false);
         }
@@ -193,6 +201,7 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
             error = ModuleErrors.Outcome(failure, call.Code);
         }
 
+        (call.Code as IInstanceSource)?.Returned(module!, Array.Exists(outcomes ?? [], outcome => outcome.IsSuccess) && !cancellation.IsCancellationRequested);
         lock (gate)
         {
             Remove(call);

@@ -161,7 +161,8 @@ internal sealed class GroupQueue
         var calls = new List<ScheduledCall>(size);
         var stations = new HashSet<string>(size, StringComparer.Ordinal);
         List<ScheduledCall>? repeated = null;
-        while (calls.Count < size && waiting.Take() is { } call)
+        // Replayed calls have failed before, and must not make a live group fail.
+        while (calls.Count < size && waiting.Peek()?.Call.IsReplay == first.Call.IsReplay && waiting.Take() is { } call)
         {
             var station = call.Call.Input.Station;
             if (!stations.Add(station)) (repeated ??= []).Add(call);

@@ -5,9 +5,18 @@ namespace Analytics.Actors.Node.Workers;
 /// <summary>Stands for a module whose code cannot be loaded. Every call fails.</summary>
 internal interface IUnloadableModule : IModule;
 
+/// <summary>A module whose calls can run in different instances.</summary>
+internal interface IInstanceSource
+{
+    /// <summary>Returns the instance for the next call.</summary>
+    IModule Take();
+
+    void Returned(IModule instance, bool isSuccess);
+}
+
 internal static class ModuleInstances
 {
     /// <summary>Returns true if both are the same instance, apart from the wrapper that adds the version.</summary>
     public static bool AreSame(IModule? one, IModule? other) =>
-        ReferenceEquals((one as IVersionedModule)?.Code ?? one, (other as IVersionedModule)?.Code ?? other);
+        ReferenceEquals(one, other) || ReferenceEquals((one as IVersionedModule)?.Code ?? one, (other as IVersionedModule)?.Code ?? other);
 }

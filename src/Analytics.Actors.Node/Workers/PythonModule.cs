@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Node.Workers.Healing;
 
 namespace Analytics.Actors.Node.Workers;
 
@@ -21,7 +22,7 @@ internal sealed record PythonCode(string Interpreter, string Folder, string? Set
 }
 
 /// <summary>A Python module. Its calls run in dedicated worker processes.</summary>
-internal sealed class PythonModule : IExecutorModule, IAsyncDisposable
+internal sealed class PythonModule : IExecutorModule, IRenewable, IAsyncDisposable
 {
     private const string Replaced = "the module was reloaded before the call started. Repeat the call";
 
@@ -61,6 +62,8 @@ internal sealed class PythonModule : IExecutorModule, IAsyncDisposable
             return await result.Task.WaitAsync(cancellation).ConfigureAwait(false);
         }
     }
+
+    public void Renew() => Workers.Renew();
 
     public ValueTask DisposeAsync() => Workers.DisposeAsync();
 

@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Node.Workers.Healing;
 
 namespace Analytics.Actors.Node.Workers;
 
@@ -13,7 +14,7 @@ namespace Analytics.Actors.Node.Workers;
 /// suspect is retried in a process that runs nothing else. A suspect fails if that process also dies, and the others complete normally. A
 /// call that was running alone when memory ran out fails immediately. Its shard counts that failure, and the shard's next owner continues
 /// the count.</para></remarks>
-internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDisposable
+internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDisposable
 {
     /// <summary>A process that has not loaded the module within this time is killed.</summary>
     public static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(60);
@@ -21,7 +22,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
     private const double AheadMs = 2;
     private const int MaxAhead = 256;
 
-    // An occasional crash is tolerated. This many consecutive crashes without an outcome in between mark the module as failed.
+    // This many crashes without an outcome in between mark the module as failed. The crashes of one station count once.
     private const int MaxCrashes = 5;
 
     // An external kill is not the call's fault, but the system does not always report that memory ran out.
@@ -55,7 +56,10 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
     private readonly Lock gate = new();
     private readonly CallQueue<WorkerCall> waiting = new();
     private readonly Queue<WorkerCall> suspects = new();
-    private readonly List<Slot> slots = [];
+    private readonly List<WorkerSlot> slots = [];
+
+    // The stations that were running in the crashes since the last outcome, or the processes themselves if they were idle.
+    private readonly HashSet<object> crashes = [];
 
     // Null unless the module is vectorized. Its calls wait here, and the other queues hold only groups that must run again unchanged.
     private readonly GroupQueue? groups;
@@ -67,7 +71,6 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
     private string? failure;
     private bool isLoadFailure;
     private int failures;
-    private int deaths;
     private long pausedAt;
     private bool isTimerRunning;
     private bool isProbed;
@@ -82,6 +85,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
     {
         groups = isVectorized ? new GroupQueue() : null;
         this.limits = limits;
+        renewal = new Renewal(time);
         this.start = start;
         this.log = log;
         this.time = time;
@@ -129,6 +133,10 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
     }
 
     private int Backlog => waiting.Count + suspects.Count + (groups?.ReadyGroups ?? 0);
+
+    // True if the code has run before, and a station waits that has neither crashed a process nor failed. Its call must not pay for the crashes of others.
+    private bool HasHarmlessCalls => !isLoadFailure && double.IsFinite(averageMs) && waiting.All.Concat(groups?.Waiting ?? [])
+        .Any(queued => queued.Call.HasWorked && !crashes.Contains(queued.Call.Input.Station));
 
     private bool HasReadyProcess => slots.Exists(slot => slot.IsReady);
 
@@ -259,6 +267,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
                 {
                     case WorkerReply.Ready:
                         slot.IsReady = true;
+                        renewal.Loaded(Since(slot.BegunAt));
                         failure = null;
                         var ready = LoadedCode.Parse(message.Payload);
                         log.Ready(worker.ProcessId, ready, code);
@@ -310,7 +319,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
                 waiting.Add(call);
             }
 
-            if (!isClosed) HandleExit(slot, running.Sum(call => call.Group?.Calls.Count ?? 1), how, isExpected);
+            if (!isClosed) HandleExit(slot, running, how, isExpected);
             else if (slots.Count == 0) allEnded.TrySetResult();
             Dispatch();
         }
@@ -319,7 +328,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
     void IWorkerListener.OnOutput(IWorker worker, string line) => log.Printed(worker.ProcessId, line);
 
     // Handles a call that was running when its process exited. Returns false if the call is simply retried.
-    private bool IsSettled(Slot slot, WorkerCall call, string how, WorkerExit end)
+    private bool IsSettled(WorkerSlot slot, WorkerCall call, string how, WorkerExit end)
     {
         if (call.IsDropped || call.IsTimedOut) Fail(call, "the call was canceled or has timed out");
         // Another call is known to be at fault.
@@ -350,13 +359,21 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
     }
 
     // Decides whether the module can continue after a process has exited.
-    private void HandleExit(Slot slot, int running, string how, bool isExpected)
+    private void HandleExit(WorkerSlot slot, List<WorkerCall> running, string how, bool isExpected)
     {
-        if (slot.IsHung || (running == 0 && (isRetired || (slot.IsReady && slot.DrainingSince is not null)))) return;
+        if (slot is { TrialCalls: not null, IsReady: false })
+        {
+            renewal.Loaded(Since(slot.BegunAt));
+            if (slot.DrainingSince is null) log.CannotGrow(slot.Reason ?? how);
+            return;
+        }
+
+        if (slot.IsHung || (running.Count == 0 && (isRetired || (slot.IsReady && slot.DrainingSince is not null)))) return;
         if (slot.Reason is null)
         {
-            log.Died(slot.Worker.ProcessId, how, running);
-            if (isExpected || ++deaths < MaxCrashes)
+            log.Died(slot.Worker.ProcessId, how, running.Sum(call => call.Group?.Calls.Count ?? 1));
+            if (!isExpected) crashes.Add(running is [var first, ..] ? first.Call.Input.Station : slot);
+            if (isExpected || crashes.Count < MaxCrashes)
             {
                 if (!loaded.Task.IsCompleted && slots.Count == 0) Begin();
                 return;
@@ -374,34 +391,36 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
 
     private TimeSpan Pause => TimeSpan.FromTicks(Math.Min(MaxPause.Ticks, MinPause.Ticks << Math.Min(failures - 1, 10)));
 
-    private void Complete(Slot slot, in WorkerMessage message)
+    private void Complete(WorkerSlot slot, in WorkerMessage message)
     {
         if (Take(slot, message.Number) is not { } call) return;
         var ms = message.Ran.TotalMilliseconds;
         averageMs = double.IsInfinity(averageMs) ? ms : averageMs + ((ms - averageMs) / 16);
         slot.IsAlone = slot.IsRecalled = false;
-        deaths = 0;
+        crashes.Clear();
         // Outcomes of the running processes must not shorten the pause between attempts to start another one.
         if (failure is null || !isLoadFailure) failures = 0;
         // The outcome of a call that has timed out is ignored. It is often the exception that the cancellation has caused.
+        var isAwaited = !call.IsTimedOut && message.Kind != WorkerReply.Error;
+        var replies = isAwaited && call.Group is { } served ? GroupMessages.Split(message.Payload, served.Calls.Count) : null;
+        Assess(slot, call, isAwaited && (replies is null || Array.Exists(replies, reply => reply.Kind != WorkerReply.Error)));
         if (call.IsTimedOut) call.End(default, message.Ran);
         else if (call.Group is not { } group || message.Kind == WorkerReply.Error) call.End(OutcomeOf(message, slot), message.Ran);
-        else if (GroupMessages.Split(message.Payload, group.Calls.Count) is { } replies)
-            group.Complete(OutcomesOf(replies, slot), message.Ran);
+        else if (replies is not null) group.Complete(OutcomesOf(replies, slot), message.Ran);
         else Fail(call, "the worker process sent an invalid reply");
         if (slot is { DrainingSince: not null, Calls.Count: 0 }) End(slot);
     }
 
-    private CallOutcome[] OutcomesOf(WorkerMessage[] replies, Slot slot) => Array.ConvertAll(replies, reply => OutcomeOf(reply, slot));
+    private CallOutcome[] OutcomesOf(WorkerMessage[] replies, WorkerSlot slot) => Array.ConvertAll(replies, reply => OutcomeOf(reply, slot));
 
-    private CallOutcome OutcomeOf(in WorkerMessage message, Slot slot) => message.Kind == WorkerReply.Error
+    private CallOutcome OutcomeOf(in WorkerMessage message, WorkerSlot slot) => message.Kind == WorkerReply.Error
         ? new CallOutcome(CallOutcomeKind.Error, default, log.Raised(message.Payload))
         : CallOutcome.Of(message.ToResult() with { Version = slot.Version });
 
     private void Fail(WorkerCall call, string reason) =>
         call.End(new CallOutcome(CallOutcomeKind.Error, default, reason), call.Elapsed(time));
 
-    private WorkerCall? Take(Slot slot, uint number)
+    private WorkerCall? Take(WorkerSlot slot, uint number)
     {
         var index = 0;
         while (index < slot.Calls.Count && slot.Calls[index].Number != number) index++;
@@ -430,13 +449,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
             slot.MaxCalls = IsOpen(slot) && slot != draining && slot.Calls.Count < limits.Threads ? limits.Threads + Ahead(slot) : 0;
         while (waiting.Count > 0 || groups is { ReadyGroups: > 0 })
         {
-            Slot? free = null;
-            foreach (var slot in slots)
-            {
-                if (slot.Calls.Count < slot.MaxCalls && !(free?.Calls.Count <= slot.Calls.Count)) free = slot;
-            }
-
-            if (free is null) break;
+            if (SelectFor(waiting.Peek()?.Call) is not { } free) break;
             if (waiting.Take() is { } next) Send(free, next);
             // A group is formed as late as possible, so that it takes every call that has become ready.
             else if (groups!.Take() is { } group) Send(free, new WorkerCall(group.Calls[0].Call, group.OnFailure, group));
@@ -456,19 +469,20 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         timer.Change(CheckEvery, CheckEvery);
     }
 
-    private static bool IsOpen(Slot slot) =>
+    private static bool IsOpen(WorkerSlot slot) =>
         slot is { IsReady: true, IsAlone: false, IsHung: false, DrainingSince: null, StoppingSince: null };
 
-    private static bool NeedsTimer(Slot slot) => !slot.IsReady || slot.Calls.Count > 0 || slot.DrainingSince is not null;
+    private static bool NeedsTimer(WorkerSlot slot) => !slot.IsReady || slot.Calls.Count > 0 || slot.DrainingSince is not null;
 
-    private IEnumerable<WorkerCall> RunningIn(Slot slot) => slot.Calls.Take(limits.Threads);
+    private IEnumerable<WorkerCall> RunningIn(WorkerSlot slot) => slot.Calls.Take(limits.Threads);
 
     // Returns how many calls may wait in the process's pipe.
-    private int Ahead(Slot slot) =>
-        groups is not null || slot.IsRecalled || averageMs > AheadMs || (slot.Calls.Count > 0 && slot.Calls[0].Elapsed(time) > SlowAfter)
+    private int Ahead(WorkerSlot slot) =>
+        groups is not null || slot.IsRecalled || slot.TrialCalls is not null || averageMs > AheadMs
+        || (slot.Calls.Count > 0 && slot.Calls[0].Elapsed(time) > SlowAfter)
             ? 0 : (int)Math.Min(MaxAhead, AheadMs * limits.Threads / Math.Max(averageMs, 0.001));
 
-    private void Send(Slot slot, WorkerCall call)
+    private void Send(WorkerSlot slot, WorkerCall call)
     {
         call.Number = ++lastNumber;
         slot.Calls.Add(call);
@@ -489,7 +503,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
 
         if (staying >= limits.Processes) return;
         // Probes have pauses of their own.
-        if (failure is { } reason && Since(pausedAt) < Pause && !isProbed)
+        if (failure is { } reason && Since(pausedAt) < Pause && !isProbed && !HasHarmlessCalls)
         {
             if (slots.Count == 0) EndQueued(new CallOutcome(CallOutcomeKind.Error, default, reason) { IsUnloadable = isLoadFailure });
         }
@@ -503,22 +517,22 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         groups?.FailAll(outcome);
     }
 
-    private void Begin()
+    private void Begin(int? trialCalls = null)
     {
         if (isClosed || isRetired) return;
         isProbed = false;
-        var slot = new Slot(time.GetTimestamp());
+        var slot = new WorkerSlot(time.GetTimestamp()) { TrialCalls = trialCalls };
         slots.Add(slot);
         slot.Worker = start(this);
     }
 
-    private void Drain(Slot slot)
+    private void Drain(WorkerSlot slot)
     {
         slot.DrainingSince ??= time.GetTimestamp();
         if (slot.Calls.Count == 0) End(slot);
     }
 
-    private void End(Slot slot)
+    private void End(WorkerSlot slot)
     {
         slot.StoppingSince ??= time.GetTimestamp();
         slot.Worker.End();
@@ -556,7 +570,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         }
     }
 
-    private void CheckTimeout(Slot slot, WorkerCall call)
+    private void CheckTimeout(WorkerSlot slot, WorkerCall call)
     {
         if (call.TimeOut(time)) slot.Worker.Cancel(call.Number);
         else if (!slot.IsHung && call.Overdue(time) >= KillGrace)
@@ -586,13 +600,13 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         }
     }
 
-    private static void Kill(Slot slot, string reason)
+    private static void Kill(WorkerSlot slot, string reason)
     {
         slot.Reason = reason;
         slot.Worker.Kill();
     }
 
-    private Slot? Find(IWorker worker)
+    private WorkerSlot? Find(IWorker worker)
     {
         foreach (var slot in slots)
             if (slot.Worker == worker) return slot;
@@ -600,56 +614,4 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
     }
 
     private TimeSpan Since(long? timestamp) => timestamp is { } then ? time.GetElapsedTime(then) : TimeSpan.Zero;
-
-    private sealed class WorkerCall(ModuleCall moduleCall, Action<ModuleCall, CallReport> onReport, CallGroup? group = null)
-        : ScheduledCall(moduleCall, onReport, group)
-    {
-        /// <summary>The call's number in the pipe protocol. It changes each time the call is sent.</summary>
-        public uint Number { get; set; }
-
-        /// <summary>
-        /// True if a process died while the call was running. The call is retried alone in a process, and only a crash there is attributed
-        /// to it.
-        /// </summary>
-        public bool IsSuspect { get; set; }
-
-        /// <summary>How often the call's process was killed externally while the call ran alone.</summary>
-        public int Kills { get; set; }
-    }
-
-    /// <summary>A worker process and its assigned calls. The first calls in the list are running, one per thread.</summary>
-    private sealed class Slot(long begunAt)
-    {
-        public IWorker Worker { get; set; } = null!;
-        public long BegunAt => begunAt;
-        public List<WorkerCall> Calls { get; } = [];
-
-        /// <summary>The maximum number of calls that the process may hold in the current dispatch.</summary>
-        public int MaxCalls { get; set; }
-        public bool IsReady { get; set; }
-
-        /// <summary>The version that the process has loaded, or null while it is loading.</summary>
-        public string? Version { get; set; }
-
-        /// <summary>The reason why the process failed to become ready.</summary>
-        public string? Reason { get; set; }
-
-        /// <summary>True if the process runs a suspect and receives no other calls.</summary>
-        public bool IsAlone { get; set; }
-
-        /// <summary>True if the process is being killed because a call did not stop after its timeout.</summary>
-        public bool IsHung { get; set; }
-
-        /// <summary>True if the process is being killed because of its memory usage.</summary>
-        public bool IsTooLarge { get; set; }
-
-        /// <summary>True if the process was asked to return the calls that it has not started.</summary>
-        public bool IsRecalled { get; set; }
-
-        /// <summary>The time since which the process receives no new calls. It exits when its calls have completed.</summary>
-        public long? DrainingSince { get; set; }
-
-        /// <summary>The time at which the process was asked to exit.</summary>
-        public long? StoppingSince { get; set; }
-    }
 }

@@ -76,6 +76,12 @@ internal sealed class WorkerLog(string module, ILogger logger, Action<string> wa
             $"Worker process {process} of module {module} is being replaced. It uses {used / 1_048_576} MB, which exceeds the {limit / 1_048_576} MB that "
             + "its pool limit or the available memory allows.");
 
+    public void Renewed(int process) =>
+        Note("renewed", true, $"A call of module {module} has succeeded in the new worker process {process}, which replaces the failing processes.");
+
+    public void Broken(int process, int errors) =>
+        Note("broken", true, $"Worker process {process} of module {module} is being replaced. It has failed {errors} calls in a row, while others succeed.");
+
     public void Unavailable(string reason, TimeSpan pause) =>
         warn($"Module {module} is not running; retrying in {pause.TotalSeconds:0} s. Cause: {reason}");
 

@@ -10,11 +10,6 @@ namespace Analytics.Actors.Tool.Recompute;
 /// </summary>
 internal sealed class RecomputePlan
 {
-    /// <summary>
-    /// Recomputed revisions are above this number. A node counts revisions up from 1, so a late live revision cannot reach it.
-    /// </summary>
-    public const int LiveRevisionMax = 1_000_000;
-
     // A higher number comes from another application, and would leave no room for further revisions.
     private const int RevisionMax = 2_000_000_000;
 
@@ -40,7 +35,7 @@ internal sealed class RecomputePlan
     {
         using var published = NewSpool();
         using var computed = NewSpool();
-        var highest = LiveRevisionMax;
+        var highest = BatchRevision.LiveMax;
         foreach (var fetched in existing)
         {
             if (PayloadMark.Parse(fetched.Header(PayloadMark.Header)) is { } mark && fetched.Header(Header.Batch) is { } batch)
@@ -53,7 +48,7 @@ internal sealed class RecomputePlan
             if (RecomputedUpload.Read(fetched.Record.Value.Span) is not { } upload || upload.Module != module) continue;
             if (upload.Revision < RevisionMax) highest = Math.Max(highest, upload.Revision);
             if (fetched.Header(Header.Recomputed) == "true"
-                && (upload.BatchHeader ?? fetched.Header(RecomputedUpload.ResultIdHeader)) is { } id)
+                && (upload.BatchHeader ?? fetched.Header(Header.ResultId)) is { } id)
                 Add(published, -1, id, upload);
         }
 

@@ -127,7 +127,7 @@ internal sealed class RecomputePublisher(KafkaTarget target, RecomputeRequest re
                 RecordHeader[] headers =
                 [
                     new(Header.Origin, Encoding.UTF8.GetBytes(origin.ToString())), new(Header.Recomputed, "true"u8.ToArray()),
-                    new(upload.BatchHeader is null ? RecomputedUpload.ResultIdHeader : Header.Batch, Encoding.UTF8.GetBytes(spooled.Id)),
+                    new(upload.BatchHeader is null ? Header.ResultId : Header.Batch, Encoding.UTF8.GetBytes(spooled.Id)),
                 ];
                 if (upload.BatchId is not null)
                 {

@@ -16,11 +16,6 @@ internal readonly record struct UploadChanges(
 /// <summary>Reads and rewrites the JSON of an upload or a single result, in the current or the legacy format.</summary>
 internal sealed class RecomputedUpload
 {
-    /// <summary>
-    /// The Kafka header that identifies a single result without an event-time window, so that a repeated run recognizes it.
-    /// </summary>
-    public const string ResultIdHeader = "aa-result-id";
-
     private static readonly JsonWriterOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, MaxDepth = DepthMax };
 
     private readonly JsonElement root;

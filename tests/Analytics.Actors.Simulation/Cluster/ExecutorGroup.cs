@@ -86,6 +86,7 @@ internal sealed class ExecutorGroup
         MessageArrived arrived => new ShardId(arrived.Message.To),
         CallReturned returned => returned.Call.Shard,
         CallReleased released => released.Call.Shard,
+        CallsReplayed => Core.Replays.ReplayUploads.Owner,
         CallDoubted doubted => doubted.Call.Shard,
         EvidenceCounted counted => counted.Shard,
         OutputsSent sent => sent.Shard,

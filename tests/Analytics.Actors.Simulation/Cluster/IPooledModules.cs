@@ -1,6 +1,5 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
-using Analytics.Actors.Core.Suspensions;
 
 namespace Analytics.Actors.Simulation;
 
@@ -14,7 +13,7 @@ internal interface IPooledModules
     int GroupSize => 1;
 
     /// <summary>Returns the outcome of a call that starts now. For a timeout, it also returns when the code stops, or null if it never does.</summary>
-    (CallOutcome Outcome, long? StopsAfterMs) OutcomeOf(ModuleCall call);
+    (CallOutcome Outcome, long? StopsAfterMs) OutcomeOf(SimulatedProcess process, ModuleCall call);
 
     /// <summary>Returns the duration of a call that does not time out.</summary>
     long DurationOf(ModuleCall call, in CallOutcome outcome);
@@ -27,7 +26,7 @@ internal interface IPooledModules
     {
     }
 
-    void Observe(SimulatedProcess process, SupervisorEvent happened)
+    void Renew(SimulatedProcess process, string module)
     {
     }
 }

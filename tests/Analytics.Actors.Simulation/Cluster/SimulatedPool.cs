@@ -35,7 +35,7 @@ internal sealed class SimulatedPool : ISupervisorHost
 
     public void Begin(ModuleCall call)
     {
-        if (Supervisor.Admit(call)) Enqueue(call);
+        if (Supervisor[call.Module.Name].Admit(call)) Enqueue(call);
     }
 
     public void Abandon(AbandonShard abandon)
@@ -49,7 +49,7 @@ internal sealed class SimulatedPool : ISupervisorHost
     {
         foreach (var call in running.Where(call => call.Module.Name == module).ToList()) Vacate(call);
         EndQueued(call => call.Module.Name == module);
-        if (!process.Cluster.Bug.IgnoresReloads) Supervisor.CodeReplaced(module, World.NowMs);
+        if (!process.Cluster.Bug.IgnoresReloads) Supervisor[module].CodeReplaced(World.NowMs);
         codes[module] = (World.NowMs, false, false);
         CheckVerdict(module);
     }
@@ -66,6 +66,11 @@ internal sealed class SimulatedPool : ISupervisorHost
 
     public void Cancel(IReadOnlySet<ModuleCall> calls) => RemoveQueued(calls.Contains);
 
+    public void Renew(string module)
+    {
+        if (!process.Cluster.Bug.KeepsWorkers) run.Renew(process, module);
+    }
+
     public void WakeAt(long dueMs)
     {
         if (dueMs >= wakeMs) return;
@@ -78,11 +83,7 @@ internal sealed class SimulatedPool : ISupervisorHost
         }));
     }
 
-    public void Report(SupervisorEvent happened)
-    {
-        World.Note($"{process.Name}: {happened}");
-        if (!process.Cluster.Bug.ReportsNoOutages) run.Observe(process, happened);
-    }
+    public void Report(SupervisorEvent happened) => World.Note($"{process.Name}: {happened}");
 
     private void Enqueue(ModuleCall call)
     {
@@ -93,7 +94,7 @@ internal sealed class SimulatedPool : ISupervisorHost
 
     private void EndQueued(Predicate<ModuleCall> matches)
     {
-        foreach (var call in RemoveQueued(matches)) Supervisor.Returned(call, CallOutcome.Deferred, true, World.NowMs);
+        foreach (var call in RemoveQueued(matches)) Supervisor[call.Module.Name].Returned(call, CallOutcome.Deferred, true, World.NowMs);
     }
 
     private List<ModuleCall> RemoveQueued(Predicate<ModuleCall> matches) =>
@@ -114,7 +115,7 @@ internal sealed class SimulatedPool : ISupervisorHost
     private void Start(ModuleCall call)
     {
         if (!call.IsProbe) Checkers.CallBegins(process, call);
-        var (outcome, stopsAfterMs) = run.OutcomeOf(call);
+        var (outcome, stopsAfterMs) = run.OutcomeOf(process, call);
         World.Log(() => $"{process.Name} shard {call.Id.Shard}: {call.Module.Name} of {call.Input.Station} is {(call.IsProbe ? "probed" : "called")}, "
             + $"record {call.RecordMs - World.StartMs}, attempt {call.Id.Attempt}: {outcome.Kind} {outcome.Reason}");
         var isTimeout = outcome.Kind == CallOutcomeKind.Timeout;
@@ -132,7 +133,7 @@ internal sealed class SimulatedPool : ISupervisorHost
             if (!isTimeout) Vacate(call);
             if (codes.GetValueOrDefault(call.Module.Name) is var code && startedMs >= code.SinceMs)
                 codes[call.Module.Name] = outcome.IsSuccess ? code with { HasWorked = true } : code with { HasFailed = true };
-            Supervisor.Returned(call, outcome with { DurationMs = takesMs / run.GroupSize }, !isTimeout, World.NowMs);
+            Supervisor[call.Module.Name].Returned(call, outcome with { DurationMs = takesMs / run.GroupSize }, !isTimeout, World.NowMs);
             CheckVerdict(call.Module.Name);
             // A pool replaces a worker that does not stop.
             if (isTimeout) World.After(stopsAfterMs ?? 100, () => process.Post(() => Stop(call, isReleased: stopsAfterMs is not null)));
@@ -143,7 +144,7 @@ internal sealed class SimulatedPool : ISupervisorHost
     // The invariant fair-verdict. An automatic rollback depends on this status.
     private void CheckVerdict(string module)
     {
-        var (code, status) = (codes.GetValueOrDefault(module), Supervisor.StatusOf(module));
+        var (code, status) = (codes.GetValueOrDefault(module), Supervisor[module].Status);
         var isBlamed = process.Cluster.Bug.BlamesEverySuspension
             ? Supervisor.Outages(World.NowMs).Any(outage => outage.Module == module && outage.IsSuspended) : status.Error is not null;
         if (isBlamed && !code.HasFailed) Checkers.Report(new Finding($"{process.Name} blames code of {module} that has not failed"));
@@ -153,7 +154,7 @@ internal sealed class SimulatedPool : ISupervisorHost
     private void Stop(ModuleCall call, bool isReleased)
     {
         Vacate(call);
-        if (isReleased) Supervisor.Released(call);
+        if (isReleased) Supervisor[call.Module.Name].Released(call);
         Dispatch();
     }
 

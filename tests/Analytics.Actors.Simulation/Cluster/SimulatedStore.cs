@@ -238,5 +238,8 @@ internal sealed class SimulatedStore
     }
 
     // The in-memory store completes synchronously.
+    public IReadOnlyList<StoredDeadLetter> DeadLetters() =>
+        Now(store.FindDeadLettersAsync([.. Now(store.ListDeadLettersAsync(DeadLetterFilter.All, null, int.MaxValue, default)).Select(one => one.Id)], true, default));
+
     private static T Now<T>(ValueTask<T> task) => task.AsTask().GetAwaiter().GetResult();
 }

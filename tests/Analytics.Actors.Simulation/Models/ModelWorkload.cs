@@ -81,7 +81,7 @@ internal sealed class ModelWorkload : IPooledModules
         }
     }
 
-    public (CallOutcome Outcome, long? StopsAfterMs) OutcomeOf(ModuleCall call)
+    public (CallOutcome Outcome, long? StopsAfterMs) OutcomeOf(SimulatedProcess process, ModuleCall call)
     {
         CalledMs = world.NowMs;
         if (call.Id.Attempt == 1 && world.Chance(errorRate)) return (new CallOutcome(CallOutcomeKind.Error, default, "simulated"), 0);

@@ -4,7 +4,6 @@ using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Shards;
-using Analytics.Actors.Core.Suspensions;
 
 namespace Analytics.Actors.Simulation;
 
@@ -21,10 +20,13 @@ internal sealed class OutageRun : IPooledModules
     private readonly Dictionary<(string Process, CallId Call), ModuleCall> failed = [];
     private readonly HashSet<(string Module, string Station)> lost = [];
 
-    public OutageRun(World world, Scenario scenario, Faults faults, PlantedBug bug, OutageWorkload workload, IReadOnlyList<Outage> outages)
+    // When each process has first called a module, or has last renewed its workers.
+    private readonly Dictionary<(SimulatedProcess Process, string Module), long> loadedMs = [];
+
+    public OutageRun(World world, Scenario scenario, Faults faults, PlantedBug bug, OutageWorkload workload, IReadOnlyList<Outage> outages, long budget)
     {
         (this.workload, this.outages) = (workload, outages);
-        Cluster = new Cluster(world, scenario, Simulator.SettingsOf(scenario, workload.Pipeline), faults, bug)
+        Cluster = new Cluster(world, scenario, Simulator.SettingsOf(scenario, workload.Pipeline) with { FailedCallBytesMax = budget }, faults, bug)
         {
             Sources = [OutageWorkload.Source], PipelineOf = _ => workload.Pipeline, CreatePool = process => new SimulatedPool(process, this),
         };
@@ -40,15 +42,12 @@ internal sealed class OutageRun : IPooledModules
     /// <summary>The first call that was lost although three stations had failed in its process.</summary>
     public string? WronglyLost { get; private set; }
 
-    /// <summary>The latest count of lost calls that each process has reported for the first module.</summary>
-    public Dictionary<string, long> Accounted { get; } = [];
-
-    /// <summary>The committed uploads as text, without their times.</summary>
+    /// <summary>The committed live uploads as text, without their times.</summary>
     public List<string> Uploads =>
     [
         .. from checkpoint in Checkpoints
            from entry in checkpoint.OutboxAdded
-           where entry.Destination.Topic.StartsWith("MODULE-OUTPUT", StringComparison.Ordinal)
+           where entry.Destination.Topic.StartsWith("MODULE-OUTPUT", StringComparison.Ordinal) && !FailureOracle.IsRecomputed(entry)
            let fields = JsonElement.Parse(entry.Value).EnumerateObject().Where(one => one.Name is "batch_id" or "stations" or "failed" or "missing")
            select $"{entry.Destination.Topic} {string.Join(' ', fields)}",
     ];
@@ -65,7 +64,7 @@ internal sealed class OutageRun : IPooledModules
     public bool HasCrashedCalls => Checkpoints.SelectMany(checkpoint => checkpoint.DeadLettersAdded)
         .Any(deadLetter => $"{deadLetter.Reason}".Contains("the process terminated", StringComparison.Ordinal));
 
-    private IEnumerable<ShardCheckpoint> Checkpoints => Cluster.Store.Timeline.OfType<Committed>().Select(committed => committed.Checkpoint);
+    public IEnumerable<ShardCheckpoint> Checkpoints => Cluster.Store.Timeline.OfType<Committed>().Select(committed => committed.Checkpoint);
 
     public void Start()
     {
@@ -82,15 +81,25 @@ internal sealed class OutageRun : IPooledModules
         foreach (var process in Cluster.Alive.ToList()) process.Post(() => act(process.Pool!));
     }
 
-    public long DurationOf(ModuleCall call, in CallOutcome outcome) => Cluster.World.Between(1, 20);
+    public long DurationOf(ModuleCall call, in CallOutcome outcome) => outcome.IsSuccess && IsLagging(call) ? 900 : Cluster.World.Between(1, 20);
 
-    public (CallOutcome Outcome, long? StopsAfterMs) OutcomeOf(ModuleCall call)
+    public (CallOutcome Outcome, long? StopsAfterMs) OutcomeOf(SimulatedProcess process, ModuleCall call)
     {
         var nowMs = Cluster.World.NowMs - World.StartMs;
-        var kind = outages.FirstOrDefault(outage => outage.Module == call.Module.Name && outage.FromMs <= nowMs && nowMs < outage.UntilMs)?.Kind;
+        loadedMs.TryAdd((process, call.Module.Name), nowMs);
+        var kind = outages.FirstOrDefault(outage => outage.Module == call.Module.Name && outage.FromMs <= nowMs && outage.Kind switch
+        {
+            OutageKind.StaleWorkers => loadedMs[(process, call.Module.Name)] < outage.UntilMs,
+            _ when nowMs >= outage.UntilMs => false,
+            OutageKind.NewerRecords => OutageWorkload.SeqOf(call) * OutageWorkload.StepMs >= outage.FromMs,
+            OutageKind.SomeStations => call.Input.Station[^1] % 3 == 0,
+            OutageKind.Flaky => Cluster.World.Chance(0.4),
+            _ => true,
+        })?.Kind;
         return kind switch
         {
             null => (workload.OutcomeOf(call), 0),
+            OutageKind.SomeStations or OutageKind.Flaky => (new CallOutcome(CallOutcomeKind.Error, default, "partial outage"), 0),
             OutageKind.ServiceHangs => (new CallOutcome(CallOutcomeKind.Timeout, default, Down), Cluster.World.Between(1, 500)),
             OutageKind.DeployedHangs => (new CallOutcome(CallOutcomeKind.Timeout, default, Down), null),
             _ => (new CallOutcome(CallOutcomeKind.Error, default, Down) { IsUnloadable = kind == OutageKind.Unloadable }, 0),
@@ -118,8 +127,8 @@ internal sealed class OutageRun : IPooledModules
         lost.Add((call.Module.Name, call.Input.Station));
     }
 
-    public void Observe(SimulatedProcess process, SupervisorEvent happened)
-    {
-        if (happened is CallsLost { Module: OutageWorkload.First } calls) Accounted[process.Name] = calls.Count;
-    }
+    public void Renew(SimulatedProcess process, string module) => loadedMs[(process, module)] = Cluster.World.NowMs - World.StartMs;
+
+    private bool IsLagging(ModuleCall call) => call.Module.Name == OutageWorkload.First && call.Input.Station == workload.Stations[0] && outages.Any(
+        outage => outage.Kind == OutageKind.NewerRecords && outage.FromMs - (OutageWorkload.SeqOf(call) * OutageWorkload.StepMs) is > 0 and < 4_000);
 }

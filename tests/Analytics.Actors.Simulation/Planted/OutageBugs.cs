@@ -2,13 +2,14 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Shards.Outages;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Simulation;
 
-/// <summary>Planted bugs in the suspension of modules. They run with the outage workload.</summary>
+/// <summary>Planted bugs in the suspension of modules and in their failed calls. They run with the outage workload.</summary>
 internal static class OutageBugs
 {
     public static IReadOnlyList<Func<PlantedBug>> All { get; } =
@@ -44,13 +45,27 @@ internal static class OutageBugs
         InModules("unlimited-pause", "outage-transparent: maxPause limits the harm to other modules", module => module with { MaxPauseMs = long.MaxValue }),
         InEffects("broken-module-pauses", "outage-transparent: a module that has never worked pauses no other module",
             effect => effect is ReportHeldCalls held ? held with { HasWorked = true } : effect),
-        () => new("no-account", "outage-transparent: the calls that fail after maxPause are reported") { ReportsNoOutages = true },
+        () => new("stale-workers", "outage-transparent: a failed probe renews the workers") { KeepsWorkers = true },
+        InEffects("older-success-refutes", "outage-transparent: a success for an older record is no evidence about a newer one",
+            effect => effect is BeginCall begin ? new BeginCall(begin.Call with { RecordMs = World.StartMs }) : effect),
+        InDeadLetters("discard-failed-calls", "failures-kept: a failed call becomes a dead letter", one => one.Reason.Code == DeadLetter.CallFailed ? null : one),
+        InDeadLetters("discard-skipped-calls", "failures-kept: a skipped dependent is kept", one => one.Reason.Code == DeadLetter.CallSkipped ? null : one),
+        InDeadLetters("keep-no-state", "failures-kept: a dead letter has the private state", one => one.Call is null ? one
+            : one with { Bytes = new KeptCallState(KeptCallState.Parser.ParseFrom(one.Bytes.Span)) { State = ByteString.Empty }.ToByteArray() }),
+        InDeadLetters("drop-uncounted", "failures-kept: dropped calls are counted", one => one.Call is null ? one : one with { Call = one.Call with { Count = 0 } }),
+        PlantedBugs.InCheckpoint("replay-stays-open", "replay-once: the checkpoint of the upload closes the dead letter",
+            checkpoint => checkpoint with { DeadLettersChanged = [] }),
+        PlantedBugs.InCheckpoint("replay-forgets-output", "replay-once: the skipped dependents get the replayed result",
+            checkpoint => checkpoint with { DeadLettersChanged = [.. checkpoint.DeadLettersChanged.Select(change => change with { Output = null })] }),
         () => new("old-code-blocks", "outage-transparent: no call waits for withdrawn code") { IgnoresReloads = true },
         () => new("blame-new-code", "fair-verdict: new code is not blamed for the suspension of earlier code") { BlamesEverySuspension = true },
     ];
 
     private static Func<PlantedBug> InEffects(string name, string breaks, Func<NodeEffect, NodeEffect?> change) =>
         () => new(name, breaks) { OnEffect = (_, effect) => change(effect) is { } changed ? [changed] : [] };
+
+    private static Func<PlantedBug> InDeadLetters(string name, string breaks, Func<DeadLetter, DeadLetter?> change) => PlantedBugs.InCheckpoint(
+        name, breaks, checkpoint => checkpoint with { DeadLettersAdded = [.. checkpoint.DeadLettersAdded.Select(change).OfType<DeadLetter>()] });
 
     private static Func<PlantedBug> InState(string name, string breaks, Action<ShardState> edit) => PlantedBugs.InRecovered(name, breaks, recovered =>
     {

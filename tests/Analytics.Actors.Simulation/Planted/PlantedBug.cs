@@ -96,8 +96,8 @@ internal record PlantedBug(string Name, string Breaks)
     /// <summary>The host takes any suspension for a fault of the current code.</summary>
     public bool BlamesEverySuspension { get; init; }
 
-    /// <summary>The host discards the supervisor's events.</summary>
-    public bool ReportsNoOutages { get; init; }
+    /// <summary>The host never replaces the workers of a module.</summary>
+    public bool KeepsWorkers { get; init; }
 
     /// <summary>Makes the host of exactly-once output break the protocol.</summary>
     public TransactionBug Transactions { get; init; }

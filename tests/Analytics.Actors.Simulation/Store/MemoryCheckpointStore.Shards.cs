@@ -72,6 +72,7 @@ partial class MemoryCheckpointStore
             foreach (var (key, dedup) in dedupOffsets) copy.dedupOffsets.Add(key, dedup);
             foreach (var (key, entries) in outbox) copy.outbox.Add(key, new SortedDictionary<long, OutboxEntry>(entries));
             foreach (var (key, deadLetter) in DeadLetters) copy.DeadLetters.Add(key, deadLetter);
+            foreach (var (key, used) in Used) copy.Used.Add(key, used);
             return copy;
         }
 

@@ -178,7 +178,7 @@ internal sealed partial class MemoryCheckpointStore(string storeId, Func<long>? 
 
             return ValueTask.FromResult<IReadOnlyList<StoredDeadLetter>>(
             [
-                .. all.Where(deadLetter => Matches(filter, deadLetter)).OrderByDescending(deadLetter => (deadLetter.DeadLetter.TimeMs, deadLetter.Id))
+                .. all.Where(deadLetter => filter.Matches(deadLetter)).OrderByDescending(deadLetter => (deadLetter.DeadLetter.TimeMs, deadLetter.Id))
                 .Take(limit)
                     .Select(deadLetter => deadLetter with { DeadLetter = deadLetter.DeadLetter with { Bytes = default } }),
             ]);
@@ -193,7 +193,7 @@ internal sealed partial class MemoryCheckpointStore(string storeId, Func<long>? 
         {
             return ValueTask.FromResult<IReadOnlyList<StoredDeadLetter>>(
                 [.. (FindIncludingRemoved(shard)?.DeadLetters.Values ?? Enumerable.Empty<StoredDeadLetter>())
-                    .Where(deadLetter => deadLetter.Id.Number > above && Matches(filter, deadLetter))
+                    .Where(deadLetter => deadLetter.Id.Number > above && filter.Matches(deadLetter))
                     .Take(limit).Select(Copied)]);
         }
     }
@@ -241,16 +241,7 @@ internal sealed partial class MemoryCheckpointStore(string storeId, Func<long>? 
     private CheckpointOutcome Commit(ShardCheckpoint checkpoint)
     {
         var outcome = OfOwner(checkpoint.Shard).Commit(checkpoint);
-        if (outcome != CheckpointOutcome.Committed) return outcome;
-        // Updates the dead letters of removed shards.
-        foreach (var change in checkpoint.DeadLettersChanged.Where(change => change.FormerShard is not null))
-            FindIncludingRemoved(change.FormerShard!.Value)?.Change(change);
-        if (checkpoint.DeadLettersExpired is { } expired)
-        {
-            for (var gone = count; gone < shards.Count; gone++)
-                if (gone % count == checkpoint.Shard.Value) shards[gone].DropOlder(expired);
-        }
-
+        if (outcome == CheckpointOutcome.Committed) WriteDeadLetters(checkpoint);
         return outcome;
     }
 
@@ -272,6 +263,9 @@ internal sealed partial class MemoryCheckpointStore(string storeId, Func<long>? 
         private byte[] state = [];
 
         public SortedDictionary<long, StoredDeadLetter> DeadLetters { get; } = [];
+
+        /// <summary>The cost of the log of each dead letter, up to and including it.</summary>
+        public Dictionary<long, long> Used { get; } = [];
         public IEnumerable<PartitionPosition> Positions => positions.Values;
         public ShardOwner Owner => new(owner, new Epoch(epoch));
         private string owner = "";
@@ -351,32 +345,7 @@ internal sealed partial class MemoryCheckpointStore(string storeId, Func<long>? 
                 if (!outbox.TryGetValue(entry.Destination, out var entries)) outbox.Add(entry.Destination, entries = []);
                 entries.Add(entry.Sequence, Copied(entry));
             }
-            WriteDeadLetters(checkpoint);
             return CheckpointOutcome.Committed;
-        }
-
-        private void WriteDeadLetters(ShardCheckpoint checkpoint)
-        {
-            foreach (var deadLetter in checkpoint.DeadLettersAdded)
-                DeadLetters.Add(deadLetter.Id!.Value.Number, MemoryCheckpointStore.Copied(new StoredDeadLetter(deadLetter, DeadLetterState.Open, "", 0)));
-            foreach (var change in checkpoint.DeadLettersChanged.Where(change => change.FormerShard is null)) Change(change);
-            if (checkpoint.DeadLettersExpired is not { } expired) return;
-            foreach (var number in DeadLetters.Keys.TakeWhile(number => number < expired.BelowNumber).Take(expired.Most).ToList()) DeadLetters.Remove(number);
-            DropOlder(expired);
-        }
-
-        public void Change(DeadLetterChange change)
-        {
-            if (DeadLetters.TryGetValue(change.Number, out var stored))
-                DeadLetters[change.Number] = stored with { State = change.State, ChangedBy = change.By, ChangedMs = change.TimeMs };
-        }
-
-        public void DropOlder(DeadLetterExpiry expired)
-        {
-            foreach (var number in DeadLetters.Where(deadLetter => deadLetter.Value.DeadLetter.TimeMs < expired.BeforeMs).Take(expired.Most)
-                .Select(deadLetter => deadLetter.Key)
-                .ToList())
-                DeadLetters.Remove(number);
         }
 
         public List<EntityState> ReadEntities(EntityKind kind, IReadOnlyList<string>? keys)
@@ -406,13 +375,6 @@ internal sealed partial class MemoryCheckpointStore(string storeId, Func<long>? 
         private static OutboxEntry Copied(OutboxEntry entry) =>
             entry with { Key = entry.Key is null ? null : Copy(entry.Key), Value = Copy(entry.Value), Headers = [.. entry.Headers] };
     }
-
-    private static bool Matches(DeadLetterFilter filter, StoredDeadLetter stored) =>
-        (filter.Topic is null || stored.DeadLetter.Source.Topic == filter.Topic)
-        && (filter.Reason is null || stored.DeadLetter.Reason.Code == filter.Reason)
-        && (filter.Station is null || stored.DeadLetter.Station == filter.Station)
-        && !(stored.DeadLetter.TimeMs < filter.SinceMs) && !(stored.DeadLetter.TimeMs >= filter.UntilMs)
-        && (filter.State is null || stored.State == filter.State);
 
     /// <summary>
     /// Compares strings by their UTF-8 bytes, as databases do, which is code point order. It differs from .NET's ordinal order only in that

@@ -346,6 +346,17 @@ internal sealed class CoreNode
         }
     }
 
+    /// <summary>The stored dead letters of calls with their payloads, oldest first.</summary>
+    public List<StoredDeadLetter> FailedCalls
+    {
+        get
+        {
+            var listed = store.ListDeadLettersAsync(DeadLetterFilter.All, null, int.MaxValue, default).AsTask().GetAwaiter().GetResult();
+            var ids = listed.Where(one => one.DeadLetter.Call is not null).Select(one => one.Id).Reverse();
+            return [.. store.FindDeadLettersAsync([.. ids], true, default).AsTask().GetAwaiter().GetResult()];
+        }
+    }
+
     public IEnumerable<string> DeadLetterReasons => DeadLetters.Select(deadLetter => (string)deadLetter["reason"]!);
 
     /// <summary>Returns the stored state of all shards. This fences the running process, so call it last.</summary>

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Records;
 
 namespace Analytics.Actors.Tests.Storage;
 
@@ -90,6 +91,16 @@ internal sealed class CountingStore(ICheckpointStore store, CountingStore.Counts
     public ValueTask<IReadOnlyList<StoredDeadLetter>> ReadDeadLettersAsync(
         ShardId shard, DeadLetterFilter filter, long above, int limit, CancellationToken cancellation) =>
         store.ReadDeadLettersAsync(shard, filter, above, limit, cancellation);
+
+    public ValueTask<IReadOnlyList<StoredDeadLetter>> FindDeadLettersAsync(
+        IReadOnlyList<DeadLetterId> ids, bool withPayloads, CancellationToken cancellation) =>
+        store.FindDeadLettersAsync(ids, withPayloads, cancellation);
+
+    public ValueTask<IReadOnlyList<StoredDeadLetter>> ListFailedCallsAsync(string module, DeadLetter? after, int limit, CancellationToken cancellation) =>
+        store.ListFailedCallsAsync(module, after, limit, cancellation);
+
+    public ValueTask<IReadOnlyList<CallGroupRow>> GroupFailedCallsAsync(DeadLetterFilter filter, bool byError, int limit, CancellationToken cancellation) =>
+        store.GroupFailedCallsAsync(filter, byError, limit, cancellation);
 
     public ValueTask<ShardOwner> OwnerAsync(ShardId shard, CancellationToken cancellation) => store.OwnerAsync(shard, cancellation);
 

@@ -112,7 +112,7 @@ public abstract partial class CheckpointStoreConformance
         (await Commit(Checkpoint(Zero, old.Epoch.Value, 2) with
         {
             DeadLettersAdded = [NewDeadLetter(Zero, 2, 20)], DeadLettersChanged = [new DeadLetterChange(1, DeadLetterState.Replayed, "bert", 99)],
-            DeadLettersExpired = new DeadLetterExpiry(9, 99, 9),
+            DeadLettersExpired = new DeadLetterExpiry(0, 99, 9),
         })).ShouldBe([CheckpointOutcome.Fenced]);
         var only = (await Store.ReadDeadLettersAsync(Zero, DeadLetterFilter.All, 0, 10, default)).ShouldHaveSingleItem();
         only.State.ShouldBe(DeadLetterState.Open);
@@ -138,12 +138,12 @@ public abstract partial class CheckpointStoreConformance
             Checkpoint(Zero, zero.Epoch.Value,
                 1) with { DeadLettersAdded = [.. Enumerable.Range(1, 9).Select(number => NewDeadLetter(Zero, number, number * 10))] },
             Checkpoint(One, one.Epoch.Value, 1) with { DeadLettersAdded = [NewDeadLetter(One, 1, 1)] });
-        await Commit(Checkpoint(Zero, zero.Epoch.Value, 2) with { DeadLettersExpired = new DeadLetterExpiry(4, long.MinValue, 2) });
+        await Commit(Checkpoint(Zero, zero.Epoch.Value, 2) with { DeadLettersExpired = new DeadLetterExpiry(6, long.MinValue, 2) });
         (await Ids(Zero, DeadLetterFilter.All, 0, 10)).ShouldBe(["0-3", "0-4", "0-5", "0-6", "0-7", "0-8", "0-9"]);
-        await Commit(Checkpoint(Zero, zero.Epoch.Value, 3) with { DeadLettersExpired = new DeadLetterExpiry(4, 70, 2) });
+        await Commit(Checkpoint(Zero, zero.Epoch.Value, 3) with { DeadLettersExpired = new DeadLetterExpiry(6, 70, 2) });
         (await Ids(Zero, DeadLetterFilter.All, 0, 10)).ShouldBe(["0-6", "0-7", "0-8", "0-9"]);
         // A dead letter that is already too old expires in the checkpoint that adds it.
-        await Commit(Checkpoint(Zero, zero.Epoch.Value, 4) with { DeadLettersAdded = [NewDeadLetter(Zero, 10, 1)], DeadLettersExpired = new DeadLetterExpiry(1, 70, 9) });
+        await Commit(Checkpoint(Zero, zero.Epoch.Value, 4) with { DeadLettersAdded = [NewDeadLetter(Zero, 10, 1)], DeadLettersExpired = new DeadLetterExpiry(10, 70, 9) });
         (await Ids(Zero, DeadLetterFilter.All, 0, 10)).ShouldBe(["0-7", "0-8", "0-9"]);
         (await Ids(One, DeadLetterFilter.All, 0, 10)).ShouldBe(["1-1"]);
     }

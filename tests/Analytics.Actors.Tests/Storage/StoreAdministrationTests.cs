@@ -35,6 +35,24 @@ public abstract partial class StoreAdministrationTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_backup_keeps_failed_calls_with_their_inputs()
+    {
+        var (store, _) = await OpenAsync();
+        var call = CheckpointStoreConformance.NewCall(One, 1);
+        var epoch = (await store.TakeOverAsync(One, "node-1", default)).Epoch;
+        await store.CommitAsync([Checkpoint(One, epoch, 1) with { DeadLettersAdded = [call] }], default);
+        using var backup = new MemoryStream();
+        await Administration().BackUpAsync(backup, default);
+        await store.CommitAsync([Checkpoint(One, epoch, 2) with { FailedCallsChanged = [new CallsForgotten(call.Station)] }], default);
+        await CloseAsync();
+        backup.Position = 0;
+        await Administration().RestoreAsync(backup, default);
+
+        var restored = (await (await OpenAsync()).Store.FindDeadLetterAsync(call.Id!.Value, default))!.DeadLetter;
+        (restored.Call!.Module, restored.Bytes.Length).ShouldBe(("m", call.Bytes.Length));
+    }
+
+    [Fact]
     public async Task Administration_does_not_create_a_missing_store()
     {
         await Should.ThrowAsync<StoreRefusedException>(async () => await Administration().DescribeAsync(default));
@@ -258,6 +276,7 @@ public sealed class PostgreSqlAdministrationTests(PostgreSqlServer server) : Sto
         [
             "shard DROP COLUMN rules", "source DROP COLUMN topic_id", "outbox DROP COLUMN earlier, DROP COLUMN earlier_count",
             "outbox RENAME COLUMN last_sequence TO sequence", "shard DROP COLUMN log_epoch, DROP COLUMN patch_epoch, DROP COLUMN call_epoch",
+            .. "module used batch version first_record_ms causes error_hash calls is_superseded output".Split(' ').Select(name => $"dead_letter DROP {name}"),
         ];
         foreach (var change in undone) server.Execute($"ALTER TABLE {Schema}.{change}");
         (await OpenAsync()).Identity.ShouldBe(before);

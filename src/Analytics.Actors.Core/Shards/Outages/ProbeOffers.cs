@@ -22,6 +22,13 @@ internal static class ProbeOffers
 
         if (best is not var (chosenOwner, chosen)) return null;
         chosen.WasOffered = true;
-        return chosenOwner.TryBuildInput(chosen, nowMs) is { } input ? calls.CallOf(module, chosen, input, chosenOwner) : null;
+        if (chosenOwner.TryBuildInput(chosen, nowMs) is not { } input) return null;
+        // An input is newer than the earlier inputs of its station, even if a producer's clock says otherwise.
+        var earlier = calls.Pending.Where(call => call.Owner == chosenOwner && call.Trigger.Module == module.Name && call.Trigger.Id <= chosen.Id);
+        var offer = calls.CallOf(module, chosen, input, chosenOwner);
+        // Only the next call has its final private state, and a coalescing module can still replace its input. Other results must match no trigger.
+        var keepsResult = kind == ProbeKind.Oldest && (module.HandlerOf is not null || module.Coalesce == CoalescePolicy.Every);
+        var id = keepsResult ? offer.Id : offer.Id with { Trigger = 0 };
+        return offer with { Id = id, RecordMs = earlier.Max(call => call.Trigger.KnownRecordMs) ?? input.TimeMs };
     }
 }

@@ -76,14 +76,14 @@ internal sealed class ShardSuspensions(
         Delay(module, nowMs);
     }
 
-    public void Resume(string module, bool restoresAttempts, long nowMs)
+    public void Resume(string module, long nowMs)
     {
         if (!standings.Suspended.Remove(module)) return;
         BeginRound(nowMs);
         var owners = calls.Pending.Where(call => call.Trigger.Module == module).OrderBy(call => call.Trigger.Id).Select(call => call.Owner).Distinct();
         foreach (var owner in owners.ToList())
         {
-            owner.ModuleResumed(module, restoresAttempts, nowMs);
+            owner.ModuleResumed(module, nowMs);
             if (owner is Station station) stations.Track(station);
         }
     }

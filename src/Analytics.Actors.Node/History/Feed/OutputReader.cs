@@ -22,7 +22,6 @@ internal sealed record UploadRun(
 internal sealed class OutputReader : IAsyncDisposable
 {
     private const int RunsMax = 2, QueueKilobytes = 4 * 1024;
-    private const string ResultIdHeader = "aa-result-id";
 
     private readonly Channel<UploadRun> runs = Channel.CreateBounded<UploadRun>(RunsMax);
     private readonly ConcurrentDictionary<TopicPartition, FeedPosition> positions;
@@ -114,7 +113,7 @@ internal sealed class OutputReader : IAsyncDisposable
         foreach (var (index, record) in run.Records.Index())
         {
             bytes += record.Value.Length;
-            if (UploadParser.Parse(record, FetchedRecord.Find(run.Headers![index], ResultIdHeader)) is { } upload)
+            if (UploadParser.Parse(record, FetchedRecord.Find(run.Headers![index], Core.Outputs.Header.ResultId)) is { } upload)
             {
                 results.AddRange(upload);
                 continue;

@@ -11,25 +11,39 @@ namespace Analytics.Actors.Node.Hosting.Administration;
 
 /// <summary>An operator's request to replay or discard dead letters, selected by id or by a filter over the open ones.</summary>
 /// <param name="Ids">The dead letters to process, or null to use the filter.</param>
-/// <param name="Limit">The maximum number of dead letters that the filter selects.</param>
+/// <param name="Limit">The maximum number of dead letters that the filter selects. Null means 1,000 records, and all failed calls.</param>
 /// <param name="By">The user who made the request.</param>
-internal sealed record DeadLetterRequest(DeadLetterState State, IReadOnlyList<DeadLetterId>? Ids, DeadLetterFilter Filter, int Limit, string By);
+internal sealed record DeadLetterRequest(DeadLetterState State, IReadOnlyList<DeadLetterId>? Ids, DeadLetterFilter Filter, int? Limit, string By)
+{
+    /// <summary>True if replayed results may be passed to batch handlers.</summary>
+    public bool WithHandler { get; init; }
+}
 
 /// <summary>The result of a request to replay or discard dead letters.</summary>
 /// <param name="Done">The dead letters that were closed by a committed checkpoint.</param>
 /// <param name="Refused">The dead letters that were not closed, each with the reason.</param>
 /// <param name="More">Whether the filter matched more dead letters than the limit.</param>
-internal sealed record DeadLetterReceipt(IReadOnlyList<DeadLetterId> Done, IReadOnlyList<(string Id, string Why)> Refused, bool More);
+internal sealed record DeadLetterReceipt(IReadOnlyList<DeadLetterId> Done, IReadOnlyList<(string Id, string Why)> Refused, bool More)
+{
+    public static readonly DeadLetterReceipt Empty = new([], [], false);
+
+    /// <summary>The refused calls beyond those that <see cref="Refused"/> lists.</summary>
+    public int Unlisted { get; init; }
+
+    public IReadOnlyList<string> Warnings { get; init; } = [];
+}
 
 /// <summary>Forwards a dead-letter request to the node that owns the shards. Returns null if that node does not respond.</summary>
 internal delegate Task<DeadLetterReceipt?> DeadLetterForward(string node, DeadLetterRequest request);
 
 /// <summary>
 /// Lists, replays and discards dead letters for operators. Queries read the store and cover all shards. A request is routed through the owning node
-/// to the shard that wrote the dead letter, and is complete when the store shows the change.
+/// to the shard that wrote the dead letter, and is complete when the store shows the change. <see cref="FailedCallService"/> closes the calls.
 /// </summary>
 internal sealed class DeadLetterService : IDisposable
 {
+    private const int DefaultLimit = 1_000;
+
     private static readonly TimeSpan CommitLimit = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
@@ -73,7 +87,7 @@ internal sealed class DeadLetterService : IDisposable
     public async Task<DeadLetterReceipt> ExecuteAsync(DeadLetterRequest request, DeadLetterForward? forward, CancellationToken cancellation)
     {
         logger.DeadLetterChangeRequested(request.By, request.State, request.Ids is { } ids ? string.Join(", ", ids)
-            : $"up to {request.Limit} that match {request.Filter}");
+            : $"{(request.Limit is { } most ? $"up to {most}" : "those")} that match {request.Filter}");
         await requestLock.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
@@ -92,6 +106,9 @@ internal sealed class DeadLetterService : IDisposable
     // letter of a handler holds a whole batch, so fewer of them are read at once.
     private int ChunkSize => settings.Value.Pipeline.Handlers.Any() ? 10 : 100;
 
+    public static string DescribeClosed(StoredDeadLetter closed) => $"The dead letter was already {closed.State.ToString().ToLowerInvariant()} at "
+        + $"{DateTimeOffset.FromUnixTimeMilliseconds(closed.ChangedMs):u} by {closed.ChangedBy}.";
+
     public void Dispose() => requestLock.Dispose();
 
     /// <summary>The execution of one replay or discard request.</summary>
@@ -106,7 +123,9 @@ internal sealed class DeadLetterService : IDisposable
 
         public async Task ByIdAsync(CancellationToken cancellation)
         {
-            foreach (var shard in request.Ids!.Distinct().Order().GroupBy(id => id.Shard))
+            var stored = await service.store.FindDeadLettersAsync(request.Ids!, withPayloads: false, cancellation).ConfigureAwait(false);
+            var calls = stored.Where(one => one.DeadLetter.Call is not null).Select(one => one.Id);
+            foreach (var shard in request.Ids!.Except(calls).Order().GroupBy(id => id.Shard))
             {
                 if (shard.Key.Value >= service.shardsEver)
                 {
@@ -137,7 +156,7 @@ internal sealed class DeadLetterService : IDisposable
 
         public async Task ByFilterAsync(CancellationToken cancellation)
         {
-            var filter = request.Filter with { State = DeadLetterState.Open };
+            var filter = request.Filter with { State = DeadLetterState.Open, OmitsCalls = true };
             for (var number = 0; number < service.shardsEver; number++)
             {
                 var shard = new ShardId(number);
@@ -146,7 +165,7 @@ internal sealed class DeadLetterService : IDisposable
                 {
                     // Read the epoch first, so that the rows that are read next match the state of that epoch's owner.
                     var epoch = await EpochAsync(shard).ConfigureAwait(false);
-                    var left = request.Limit - done.Count;
+                    var left = (request.Limit ?? DefaultLimit) - done.Count;
                     var size = left > 0 ? Math.Min(left, service.ChunkSize) : service.ChunkSize;
                     var found = await service.store.ReadDeadLettersAsync(shard, filter, above, size, cancellation)
                         .ConfigureAwait(false);
@@ -186,9 +205,7 @@ internal sealed class DeadLetterService : IDisposable
             List<DeadLetter> deadLetters = [];
             foreach (var deadLetter in found)
             {
-                var why = deadLetter.State != DeadLetterState.Open
-                    ? $"The dead letter was already {deadLetter.State.ToString().ToLowerInvariant()} at "
-                        + $"{DateTimeOffset.FromUnixTimeMilliseconds(deadLetter.ChangedMs):u} by {deadLetter.ChangedBy}."
+                var why = deadLetter.State != DeadLetterState.Open ? DescribeClosed(deadLetter)
                     : request.State == DeadLetterState.Replayed && service.CheckReplay(deadLetter.DeadLetter) is { } reason
                     ? $"The dead letter cannot be replayed: {reason}"
                     : null;

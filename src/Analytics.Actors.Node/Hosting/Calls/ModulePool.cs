@@ -1,6 +1,8 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Node.Workers.Healing;
 
 namespace Analytics.Actors.Node.Hosting.Calls;
 
@@ -116,6 +118,28 @@ internal sealed class ModulePool : IDisposable
         }
     }
 
+    /// <inheritdoc cref="IRenewable.Renew"/>
+    public void Renew(string module) => (modules.GetValueOrDefault(module) as IRenewable)?.Renew();
+
+    /// <summary>Runs one attempt at each of these calls of one module. They belong to no shard, and count in no statistic.</summary>
+    public async Task<CallOutcome[]> RunAsync(IReadOnlyList<ModuleCall> calls, CancellationToken cancellation)
+    {
+        var outcomes = new Dictionary<ModuleCall, TaskCompletionSource<CallOutcome>>(ReferenceEqualityComparer.Instance);
+        foreach (var call in calls) outcomes.Add(call, new(TaskCreationOptions.RunContinuationsAsynchronously));
+        ExecutorOf(calls[0].Module)?.Enqueue(calls, (call, callReport) =>
+        {
+            if (WithVersion(call, callReport).Outcome is { } outcome) outcomes[call].TrySetResult(outcome);
+        });
+        try
+        {
+            return await Task.WhenAll(calls.Select(call => outcomes[call].Task)).WaitAsync(cancellation).ConfigureAwait(false);
+        }
+        finally
+        {
+            if (cancellation.IsCancellationRequested) Cancel(outcomes.ContainsKey);
+        }
+    }
+
     /// <summary>Signals that a shard executor has run out of work. See <see cref="CallGatherer"/>.</summary>
     public void ShardsIdle() => gatherer?.ExecutorIdle();
 
@@ -172,6 +196,10 @@ internal sealed class ModulePool : IDisposable
     private void OnCompleted(ModuleCall call, CallReport callReport)
     {
         if (callReport.Outcome is { Kind: not CallOutcomeKind.Deferred } outcome) finished?.Invoke(call.Module.Name, callReport.Took, outcome.Kind);
-        report(call, callReport);
+        report(call, WithVersion(call, callReport));
     }
+
+    // The supervisor repeats the calls that fail with replaced code, so a failure that counts has the current version.
+    private CallReport WithVersion(ModuleCall call, in CallReport ended) => ended.Outcome is { Kind: CallOutcomeKind.Error or CallOutcomeKind.Timeout } failure
+        ? ended with { Outcome = failure with { Version = ModuleVersions.NewestOf(modules.GetValueOrDefault(call.Module.Name)) } } : ended;
 }

@@ -59,7 +59,7 @@ internal sealed class SupervisedPool : ISupervisorHost, IDisposable
         lock (gate)
         {
             for (var index = 0; index < calls.Count; index++)
-                if (supervisor.Admit(calls[index])) calls[admitted++] = calls[index];
+                if (supervisor[calls[index].Module.Name].Admit(calls[index])) calls[admitted++] = calls[index];
             WakeAt(NowMs + CallTimes.ReportMs);
         }
 
@@ -87,7 +87,7 @@ internal sealed class SupervisedPool : ISupervisorHost, IDisposable
             var replaced = Pool.Use(activate());
             lock (gate)
             {
-                foreach (var module in replaced) supervisor.CodeReplaced(module, NowMs);
+                foreach (var module in replaced) supervisor[module].CodeReplaced(NowMs);
             }
 
             OnTimer();
@@ -96,19 +96,13 @@ internal sealed class SupervisedPool : ISupervisorHost, IDisposable
 
     public CodeStatus StatusOf(string module)
     {
-        lock (gate) return supervisor.StatusOf(module);
+        lock (gate) return supervisor[module].Status;
     }
 
-    /// <inheritdoc cref="ModuleSupervisor.Skip"/>
+    /// <inheritdoc cref="SupervisedModule.Skip"/>
     public bool Skip(string module)
     {
-        lock (gate) return supervisor.Skip(module, NowMs);
-    }
-
-    /// <inheritdoc cref="ModuleSupervisor.Stop"/>
-    public void ReportLostCalls()
-    {
-        lock (gate) supervisor.Stop();
+        lock (gate) return supervisor[module].Skip(NowMs);
     }
 
     public void Dispose()
@@ -128,10 +122,12 @@ internal sealed class SupervisedPool : ISupervisorHost, IDisposable
 
     void ISupervisorHost.Run(ModuleCall call) => Schedule(() => Pool.Begin([call]));
 
-    // Probes and the calls of the API have no id.
+    // Probes, replays and the calls of the API have no id.
     void ISupervisorHost.Withdraw(string module) => Schedule(() => Pool.Withdraw(call => call.Module.Name == module && call.Id != default));
 
     void ISupervisorHost.Cancel(IReadOnlySet<ModuleCall> calls) => Schedule(() => Pool.Cancel(calls.Contains));
+
+    void ISupervisorHost.Renew(string module) => Schedule(() => Pool.Renew(module));
 
     void ISupervisorHost.WakeAt(long dueMs) => WakeAt(dueMs);
 
@@ -168,8 +164,8 @@ internal sealed class SupervisedPool : ISupervisorHost, IDisposable
     {
         lock (gate)
         {
-            if (callReport.Outcome is { } outcome) supervisor.Returned(call, outcome, callReport.IsReleased, NowMs);
-            else supervisor.Released(call);
+            if (callReport.Outcome is { } outcome) supervisor[call.Module.Name].Returned(call, outcome, callReport.IsReleased, NowMs);
+            else supervisor[call.Module.Name].Released(call);
         }
     }
 }

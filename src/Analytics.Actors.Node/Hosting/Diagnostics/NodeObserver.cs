@@ -389,6 +389,12 @@ internal sealed class NodeObserver : IDisposable
         ReportEvent(kind, null, took, text);
     }
 
+    public void CallsLost(string module, string text)
+    {
+        logger.CallsLost(module, text);
+        ModuleEvent("callsLost", null, $"Module {module}: {text}", isProblem: true);
+    }
+
     private void ReportEvent(string kind, ShardId? shard, TimeSpan? took, string detail) =>
         ClusterListener?.Invoke(
             new ClusterEvent(kind, node, shard, took is { } elapsed ? (long)elapsed.TotalMilliseconds : null, "", detail));

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Core.Replays;
 using Analytics.Actors.Core.Shards;
 
 namespace Analytics.Actors.Node.Hosting.Loop;
@@ -175,6 +176,7 @@ internal sealed class ShardRouter
         EvidenceCounted counted => counted.Shard,
         OutputRefused refused => refused.Shard,
         ClaimRequested claim => claim.Shard,
+        CallsReplayed => ReplayUploads.Owner,
         DeadLettersRequested requested => requested.Shard,
         ShardsAssigned or RunArrived or StationCommandIssued =>
             throw new ArgumentException($"{message.GetType().Name} has its own method.", nameof(message)),

@@ -25,6 +25,7 @@ internal static class DeadLetterApi
     public static void Map(IEndpointRouteBuilder routes, IAdminAccess node, NodePeers peers)
     {
         routes.MapGet(Root, async (HttpRequest request) => JsonResponses.Json(await ListAsync(node, request))).Needs(Right.Read);
+        routes.MapGet($"{Root}/groups", async (HttpRequest request) => JsonResponses.Json(await GroupAsync(node, request))).Needs(Right.Read);
         routes.MapGet($"{Root}/{{id}}", (string id, HttpRequest request) => ShowAsync(node, id, request)).Needs(Right.Read);
         routes.MapPost($"{Root}/replay",
             async (HttpRequest request) => JsonResponses.Json(await ExecuteAsync(node, peers, request, DeadLetterState.Replayed)))
@@ -37,11 +38,19 @@ internal static class DeadLetterApi
     private static async Task<JsonNode> ListAsync(IAdminAccess node, HttpRequest request)
     {
         var limit = JsonResponses.Limit(request, 100);
-        var filter = Filter(name => request.Query.TryGetValue(name, out var value) ? value.ToString() : null);
+        var filter = Filter(request);
+        // A skipped call only repeats what the dead letter of its dependency says.
+        filter = filter with { OmitsSkipped = filter is { Reason: null, Module: null } };
         DeadLetterId? after = null;
         if (request.Query.TryGetValue("after", out var given)) after = Id(given.ToString(), "after");
         var deadLetters = await Service(node).ListAsync(filter, after, limit, request.HttpContext.RequestAborted);
         return new JsonArray([.. deadLetters.Select(deadLetter => (JsonNode)View(deadLetter))]);
+    }
+
+    private static async Task<JsonNode> GroupAsync(IAdminAccess node, HttpRequest request)
+    {
+        var groups = await Calls(node).GroupAsync(Filter(request), JsonResponses.Limit(request, 100), request.HttpContext.RequestAborted);
+        return ApiJson.ToArray(groups.Select(group => CallGroupView.Of(group, node.Pipeline)));
     }
 
     private static async Task<IResult> ShowAsync(IAdminAccess node, string text, HttpRequest request)
@@ -55,7 +64,8 @@ internal static class DeadLetterApi
         view["crc32c"] = deadLetter.DeadLetter.Checksum;
         view["kept"] = deadLetter.DeadLetter.Bytes.Length;
         view["bytes"] = Convert.ToBase64String(deadLetter.DeadLetter.Bytes.Span);
-        view["not_replayable"] = service.CheckReplay(deadLetter.DeadLetter);
+        if (deadLetter.DeadLetter.Call is null) view["not_replayable"] = service.CheckReplay(deadLetter.DeadLetter);
+        else FailedCallView.AddTo(view, await Calls(node).OpenAsync(deadLetter, node.Pipeline, request.HttpContext.RequestAborted));
         return JsonResponses.Json(view);
     }
 
@@ -63,7 +73,7 @@ internal static class DeadLetterApi
     {
         var body = await CommandBody.ReadAsync(
             request, "The request body is invalid", body => body ?? throw new JsonException("Expected a JSON object."));
-        string[] known = ["ids", "by", "limit", "all", "topic", "reason", "station", "since", "until"];
+        string[] known = ["ids", "by", "limit", "all", "topic", "reason", "station", "since", "until", "module", "with_handler", "calls_only"];
         if (body.Select(field => field.Key).FirstOrDefault(name => !known.Contains(name)) is { } unknown)
             throw CommandBody.Refused($"{unknown}: unknown field. Valid fields: {string.Join(", ", known)}");
         var by = Text(body, "by") ?? throw CommandBody.Refused("by: is required and must name the user who makes the request");
@@ -71,45 +81,47 @@ internal static class DeadLetterApi
             throw CommandBody.Refused("by: must be 1 to 200 characters without control characters");
         var filter = Filter(name => name == "state" ? "open" : Text(body, name));
         IReadOnlyList<DeadLetterId>? ids = null;
-        var limit = 1_000;
+        var limit = 0;
         if (body["ids"] is { } given)
         {
             if (given is not JsonArray { Count: > 0 and <= 1_000 } list) throw CommandBody.Refused("ids: must be a list of 1 to 1000 ids, such as [\"3-17\"]");
             if (filter != new DeadLetterFilter(State: DeadLetterState.Open)) throw CommandBody.Refused("ids: cannot be combined with a filter");
             ids = list.Select(id => Id(id is JsonValue value && value.TryGetValue(out string? text) ? text : id?.ToJsonString() ?? "null", "ids")).ToList();
         }
-        else if (filter == new DeadLetterFilter(State: DeadLetterState.Open) && !(body["all"] is JsonValue all && all.TryGetValue(out bool isAll) && isAll))
+        else if (filter == new DeadLetterFilter(State: DeadLetterState.Open) && !IsSet(body, "all"))
         {
-            throw CommandBody.Refused("Select dead letters with \"ids\", a filter (topic, reason, station, since, until), or \"all\": true.");
+            throw CommandBody.Refused("Select dead letters with \"ids\", a filter (topic, reason, module, station, since, until), or \"all\": true.");
         }
 
         if (body["limit"] is { } most && !(most is JsonValue number && number.TryGetValue(out limit) && limit is >= 1 and <= JsonResponses.MaxItems))
             throw CommandBody.Refused($"limit: must be a number from 1 to {JsonResponses.MaxItems}");
-        // A command that has started runs to completion, even if the client disconnects.
-        by = Caller.Of(request.HttpContext).Sign(by);
-        DeadLetterForward? forward = ClusterRoutes.IsForNode(request) ? null : (owner, command) => ForwardAsync(peers, request.Path, owner, command);
-        var receipt = await Service(node).ExecuteAsync(new DeadLetterRequest(state, ids, filter, limit, by), forward, CancellationToken.None);
-        return new JsonObject
+        // A module that was removed can still have dead letters.
+        if (filter.Module is { } module && !node.Pipeline.Modules.ContainsKey(module)
+            && await Calls(node).GroupAsync(new DeadLetterFilter { Module = module }, 1, CancellationToken.None) is [])
+            throw CommandBody.Refused($"module: value \"{module}\": unknown module{NearestName.Suggest(module, [.. node.Pipeline.Modules.Keys])}");
+        var command = new DeadLetterRequest(state, ids, filter, ids is null && limit > 0 ? limit : null, Caller.Of(request.HttpContext).Sign(by))
         {
-            ["state"] = Name(state),
-            ["done"] = new JsonArray([.. receipt.Done.Select(id => (JsonNode)id.ToString())]),
-            ["refused"] =
-                new JsonArray([.. receipt.Refused.Select(refusal => (JsonNode)new JsonObject { ["letter"] = refusal.Id, ["why"] = refusal.Why })]),
-            ["more"] = receipt.More,
+            WithHandler = IsSet(body, "with_handler"),
         };
+        var forwarder = ClusterRoutes.IsForNode(request) ? null : new DeadLetterForwarder(peers, request.Path, request.HttpContext.RequestAborted);
+        // Records are processed even if the client disconnects. Calls can take hours, so the operator must be able to stop them.
+        var records = IsSet(body, "calls_only") ? DeadLetterReceipt.Empty
+            : await Service(node).ExecuteAsync(command, forwarder is null ? null : forwarder.RecordsAsync, CancellationToken.None);
+        command = command with { Limit = command.Limit - records.Done.Count };
+        var calls = command.Limit == 0
+            ? DeadLetterReceipt.Empty with { More = (await Calls(node).GroupAsync(filter, 1, CancellationToken.None)).Count > 0 }
+            : await Calls(node).ExecuteAsync(command, forwarder is null ? null : forwarder.CallsAsync, request.HttpContext.RequestAborted);
+        return ApiJson.ToObject(new ReceiptView(
+            Name(state), [.. records.Done.Concat(calls.Done).Select(id => $"{id}")],
+            [.. records.Refused.Concat(calls.Refused).Select(refusal => new RefusalView(refusal.Id, refusal.Why))], records.More || calls.More,
+            calls.Unlisted, calls.Warnings is [] ? null : calls.Warnings))!;
     }
 
-    private static async Task<DeadLetterReceipt?> ForwardAsync(NodePeers peers, string path, string owner, DeadLetterRequest command)
-    {
-        var ids = command.Ids!.Select(id => (JsonNode)id.ToString()).ToArray();
-        var body = new JsonObject { ["ids"] = new JsonArray(ids), ["by"] = command.By };
-        if (await peers.SendAsync(owner, HttpMethod.Post, path, body, ClusterRoutes.CommandTimeout, CancellationToken.None) is not { } response) return null;
-        if (response.Status != StatusCodes.Status200OK)
-            return new DeadLetterReceipt([], [.. command.Ids!.Select(id => ($"{id}", $"Node {owner} returned an error: {response.Body["error"]}"))], false);
-        return new DeadLetterReceipt(
-            [.. (response.Body["done"] as JsonArray ?? []).Select(id => Id($"{id}", "done"))],
-            [.. (response.Body["refused"] as JsonArray ?? []).Select(refusal => ($"{refusal?["letter"]}", $"{refusal?["why"]}"))], false);
-    }
+    private static FailedCallService Calls(IAdminAccess node) => node.Admin?.FailedCalls ?? throw RequestRefusedException.NodeIsStarting();
+
+    private static bool IsSet(JsonObject body, string name) => body[name]?.GetValueKind() == JsonValueKind.True;
+
+    private static DeadLetterFilter Filter(HttpRequest request) => Filter(name => request.Query.TryGetValue(name, out var value) ? value.ToString() : null);
 
     /// <exception cref="RequestRefusedException">The node is starting.</exception>
     internal static DeadLetterService Service(IAdminAccess node) =>
@@ -124,7 +136,7 @@ internal static class DeadLetterApi
             "discarded" => DeadLetterState.Discarded,
             "all" => null,
             var other => throw CommandBody.Refused($"state: value \"{other}\": must be open, replayed, discarded or all"),
-        });
+        }) { Module = Named(given, "module") };
 
     private static string? Named(Func<string, string?> given, string name)
     {
@@ -161,7 +173,7 @@ internal static class DeadLetterApi
     private static JsonObject View(StoredDeadLetter stored)
     {
         var deadLetter = stored.DeadLetter;
-        return new JsonObject
+        var view = new JsonObject
         {
             ["id"] = stored.Id.ToString(),
             ["state"] = Name(stored.State),
@@ -180,5 +192,12 @@ internal static class DeadLetterApi
             ["changed_by"] = stored.State == DeadLetterState.Open ? null : stored.ChangedBy,
             ["changed"] = stored.State == DeadLetterState.Open ? null : stored.ChangedMs,
         };
+        if (deadLetter.Call is not { } call) return view;
+        view["module"] = call.Module;
+        view["batch_id"] = call.Batch.Length == 0 ? null : call.Batch;
+        view["version"] = call.Version.Length == 0 ? null : call.Version;
+        view["calls"] = call.Count;
+        view["causes"] = ApiJson.ToArray(call.Causes.Select(id => $"{id}"));
+        return view;
     }
 }

@@ -9,7 +9,7 @@ using Microsoft.AspNetCore.Routing;
 
 namespace Analytics.Actors.Node.Http.Administration;
 
-/// <summary>The routes that make every node reload a module's code from its files, or give up its suspension.</summary>
+/// <summary>The routes that make every node reload a module's code, or give up its suspension.</summary>
 internal sealed class ModuleRoutes(IModuleAccess node, NodePeers peers)
 {
     private const string Root = "/api/v1/modules";
@@ -24,7 +24,11 @@ internal sealed class ModuleRoutes(IModuleAccess node, NodePeers peers)
     {
         _ = NodeApi.ModuleOf(node, module, StatusCodes.Status404NotFound);
         var problem = await node.ReloadModuleAsync(module, by);
-        return new JsonObject { ["node"] = node.Options.NodeId, ["problem"] = problem, ["version"] = node.Modules.VersionOf(module) };
+        return new JsonObject
+        {
+            ["node"] = node.Options.NodeId, ["problem"] = problem, ["version"] = node.Modules.VersionOf(module),
+            ["deployed"] = node.Pipeline.Deployment.ArchiveOf(module) is not null,
+        };
     }
 
     // The name of a module also stands for its batch handler.

@@ -30,7 +30,7 @@ export async function module([name]) {
           }))),
       shown.outages && h("section", { class: "card alarm" }, shown.outages.map(outage => h("pre", { class: "bad" }, outage.text)),
         shown.outages.some(outage => outage.state === "suspended") && steerButton("Skip", "Skip",
-          `The waiting calls of module ${name} will fail until one succeeds. Their results are lost until you recompute them.`,
+          `The waiting calls of module ${name} will run, and become dead letters if they fail. You can replay them after a fix.`,
           "api/v1/modules/skip", { module: name }, said => `Skipped on ${plural(said.nodes.filter(node => !node.problem).length, "node")}.`)),
       (shown.problems || []).length > 0 && h("section", { class: "card alarm" }, shown.problems.map(text => h("pre", { class: "bad" }, text))),
       h("div", { class: "tiles" }, Object.entries(shown.calls).map(([outcome, value]) =>

@@ -23,7 +23,7 @@ namespace Analytics.Actors.Node.Http.Monitoring;
 /// Builds a node's health report. <c>unhealthy</c> (503) means that an essential dependency is unavailable. <c>degraded</c> (200) means
 /// that the node works but needs attention. <c>problems</c> lists every reason.
 /// </summary>
-internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleAccess modules, IClusterAccess cluster)
+internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleAccess modules, IClusterAccess cluster, IAdminAccess admin)
 {
     /// <summary>The time without any acknowledgement of in-flight messages after which a broker counts as unavailable.</summary>
     public static readonly TimeSpan StalledAfter = TimeSpan.FromSeconds(10);
@@ -39,7 +39,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
 
     private static readonly TimeSpan DeadLetterAge = TimeSpan.FromMinutes(10);
 
-    public static NodeHealth Of(NodeFacade node) => new(node, node, node, node);
+    public static NodeHealth Of(NodeFacade node) => new(node, node, node, node, node);
 
     /// <summary>Returns this node's own health report, in which <c>nodes</c> lists only this node.</summary>
     public async Task<JsonObject> DescribeAsync()
@@ -72,6 +72,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         notes.AddRange(node.Pipeline.Deployment.Notices.Select(notice => notice.Text));
         if (conditions.StoreWarning is { } storeWarning) notes.Add(storeWarning);
         notes.AddRange([.. node.Observer.Splits.Warnings(), .. isExplained ? [] : view.SlowModules]);
+        if (store != Failing && admin.Admin is { } services) notes.AddRange(await services.FailedCallReport.NotesAsync().ConfigureAwait(false));
         var issues = node.Observer.Issues.Recent();
         notes.AddRange(Of("Module", "failed in its last call for", issues[StationIssue.Call]));
         notes.AddRange(Of("Topic", "has dead letters for", issues[StationIssue.DeadLetter]));

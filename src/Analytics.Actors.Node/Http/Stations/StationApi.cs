@@ -137,7 +137,7 @@ internal static class StationApi
 
     /// <summary>Returns the newest open dead letters of a station.</summary>
     public static async Task<IReadOnlyList<StoredDeadLetter>> DeadLettersAsync(IAdminAccess node, string id, CancellationToken cancellation) =>
-        await DeadLetterApi.Service(node).ListAsync(new DeadLetterFilter(Station: id, State: DeadLetterState.Open),
+        await DeadLetterApi.Service(node).ListAsync(new DeadLetterFilter(Station: id, State: DeadLetterState.Open) { OmitsCalls = true },
             null, StationFacts.MaxDeadLetters, cancellation);
 
     /// <summary>

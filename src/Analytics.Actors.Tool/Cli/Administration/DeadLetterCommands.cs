@@ -2,7 +2,12 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Hosting.Administration;
+using Analytics.Actors.Node.Http;
+using Analytics.Actors.Node.Http.Administration;
+using Analytics.Actors.Tool.Terminal;
 using static Analytics.Actors.Tool.Terminal.Tables;
 
 namespace Analytics.Actors.Tool.Cli.Administration;
@@ -15,15 +20,20 @@ internal sealed class DeadLetterCommands(CliContext context)
     // The maximum number of payload bytes in the human-readable output.
     private const int ShownMax = 2_000;
 
-    // Replay and discard wait for one checkpoint per hundred dead letters.
-    private static readonly TimeSpan CommandTimeout = TimeSpan.FromMinutes(5);
+    // The number of ids that a line of a receipt shows.
+    private const int IdsMax = 10;
+
+    private const int GroupsMax = 20;
+
+    // A replay lasts as long as its module calls.
+    private static readonly TimeSpan CommandTimeout = TimeSpan.FromDays(7), ProgressInterval = TimeSpan.FromSeconds(10);
 
     public Command Command()
     {
         var command =
-            new Command("dead-letters", "Inspect, replay or discard dead letters: records that could not be decoded, routed or applied.")
+            new Command("dead-letters", "Inspect, replay or discard dead letters: unusable records and failed module calls.")
         {
-            List(), Show(), AdminCommand("replay", "Process dead letters again as new records. The order per station is preserved."),
+            List(), Show(), AdminCommand("replay", "Process records again, and repeat failed calls and their skipped dependents with the current code."),
             AdminCommand("discard", "Close dead letters without processing them. They remain readable."),
         };
         HelpWithExamples.AddTo(command, """
@@ -32,11 +42,12 @@ internal sealed class DeadLetterCommands(CliContext context)
               analytics dead-letters show 3-17
               analytics dead-letters replay 3-17 3-18
               analytics dead-letters replay --topic SCHEDULE-CAR-ORDER --reason no-id
+              analytics dead-letters replay --module load_prediction
               analytics dead-letters discard --until 2025-11-04T00:00:00+08:00 --by anna
 
             A dead letter's id consists of its shard and its sequence number in that shard. You can send these commands to any node,
-            which forwards them to the shard's owner. Only a dead letter that contains a source record, or one item of a source record,
-            can be replayed. "dead-letters show" reports whether a replay is possible.
+            which forwards them to the shard's owner. "dead-letters show" reports whether a replay is possible. The results of replayed calls are
+            uploaded as recomputed results. Ctrl-C stops the calls, and the same command continues with the remaining ones.
             """);
         return command;
     }
@@ -49,7 +60,8 @@ internal sealed class DeadLetterCommands(CliContext context)
         state.AcceptOnlyFromAmong("open", "replayed", "discarded", "all");
         var after = new Option<string?>(
             "--after") { Description = "List only dead letters older than this id. Use it for paging.", HelpName = "ID" };
-        var command = new Command("list", "List the dead letters of the whole cluster, newest first.") { state, after };
+        var command = new Command(
+            "list", "List the dead letters of the whole cluster, newest first. Failed calls are also grouped by module and error.") { state, after };
         filter.AddTo(command);
         var view = new ApiView(context, command, isWatched: false);
         command.SetAction((parse, cancellation) =>
@@ -58,9 +70,18 @@ internal sealed class DeadLetterCommands(CliContext context)
             IEnumerable<(string Name, string Value)> query =
                 [.. filter.Given(parse), ("state", parse.GetValue(state)!), ("limit", limit.ToString(CultureInfo.InvariantCulture))];
             if (parse.GetValue(after) is { } last) query = query.Append(("after", last));
-            var path = $"{Root}?{string.Join('&', query.Select(pair => $"{pair.Name}={Uri.EscapeDataString(pair.Value)}"))}";
-            return view.ShowAsync(parse, (node, stop) => node.GetAsync(path, stop),
-                deadLetters => Table((JsonArray)deadLetters, parse.GetValue(state)!, limit), cancellation);
+            List<CallGroupView> groups = [];
+            return view.ShowAsync(
+                parse, async (node, stop) =>
+                {
+                    if (await node.GetAsync($"{Root}?{QueryOf(query)}", stop).ConfigureAwait(false) is not { } deadLetters) return null;
+                    if (!view.AsJson(parse) && parse.GetValue(after) is null)
+                        groups = await GroupsAsync(node, [.. filter.Given(parse), ("state", parse.GetValue(state)!)], stop).ConfigureAwait(false);
+                    return deadLetters;
+                },
+                deadLetters => groups.Count == 0 ? Table((JsonArray)deadLetters, parse.GetValue(state)!, limit)
+                    : deadLetters is JsonArray { Count: > 0 } rows ? $"{Table(rows, parse.GetValue(state)!, limit)}\n\n{Table(groups)}" : Table(groups),
+                cancellation);
         });
         return command;
     }
@@ -72,7 +93,7 @@ internal sealed class DeadLetterCommands(CliContext context)
         var view = new ApiView(context, command, isWatched: false);
         command.SetAction((parse, cancellation) =>
         {
-            var path = $"{Root}/{Uri.EscapeDataString(Id(parse.GetValue(id)!))}";
+            var path = PathOf(parse.GetValue(id)!);
             return view.ShowAsync(parse, (node, stop) => node.GetAsync(path, stop), Describe, cancellation, isVerbatim: true);
         });
         return command;
@@ -89,10 +110,12 @@ internal sealed class DeadLetterCommands(CliContext context)
             Description = "Dead letter ids, such as 3-17. Omit them to select open dead letters with filters or --all.",
             Arity = ArgumentArity.ZeroOrMore,
         };
-        var filter = new Filter("1000");
+        var filter = new Filter("1000 records, and all failed calls");
         var all = new Option<bool>("--all") { Description = "Select all open dead letters." };
         var by = NodeClient.By("Operator name to record in the log and in the dead letter.");
         var command = new Command(what, description) { ids, all, by };
+        var withHandler = new Option<bool>("--with-handler") { Description = "Also replay the calls of modules with a batch handler, and call the handler." };
+        if (what == "replay") command.Add(withHandler);
         filter.AddTo(command);
         var view = new ApiView(context, command, isWatched: false, CommandTimeout);
         command.SetAction((parse, cancellation) =>
@@ -104,22 +127,79 @@ internal sealed class DeadLetterCommands(CliContext context)
                 throw new BadArgumentsException($"\"dead-letters {what}\" accepts either ids or filters, not both.");
             if (named.Count == 0 && given.Count == 0 && !parse.GetValue(all))
                 throw new BadArgumentsException(
-                    $"\"dead-letters {what}\" requires ids, a filter (--topic, --reason, --station, --since, --until) or --all.");
+                    $"\"dead-letters {what}\" requires ids, a filter (--topic, --reason, --module, --station, --since, --until) or --all.");
             var body = new JsonObject { ["by"] = parse.GetValue(by) };
             if (named.Count > 0) body["ids"] = new JsonArray([.. named.Select(id => (JsonNode)id)]);
             foreach (var (name, value) in given) body[name] = value;
             if (limit is { } most) body["limit"] = most;
             if (parse.GetValue(all)) body["all"] = true;
-            return view.ShowAsync(parse, (node, stop) => node.PostAsync($"{Root}/{what}", body, stop), DescribeReceipt, cancellation, receipt =>
+            if (parse.GetValue(withHandler)) body["with_handler"] = true;
+            var error = parse.InvocationConfiguration.Error;
+            return view.ShowAsync(parse, (node, stop) => PostAsync(node, $"{Root}/{what}", body, error, stop), DescribeReceipt, cancellation, json =>
             {
-                var refused = receipt["refused"]!.AsArray();
-                foreach (var refusal in view.AsJson(parse) ? [] : refused)
-                    parse.InvocationConfiguration.Error.WriteLine($"{refusal!["letter"]}: {refusal["why"]}");
-                return refused.Count == 0 ? CommandRoot.Done : CommandRoot.Failed;
+                var receipt = ApiJson.Read<ReceiptView>(json);
+                foreach (var line in view.AsJson(parse) ? [] : ProblemsOf(receipt)) error.WriteLine(Visible(line));
+                return receipt.Refused.Count == 0 ? CommandRoot.Done : CommandRoot.Failed;
             });
         });
         return command;
     }
+
+    private async Task<JsonNode?> PostAsync(NodeClient node, string path, JsonObject body, TextWriter error, CancellationToken cancellation)
+    {
+        var response = node.PostAsync(path, body, cancellation);
+        var progress = ProgressLine.ForStderr(error);
+        while (context.IsRedrawn && await Task.WhenAny(response, Task.Delay(ProgressInterval, context.Time, default)).ConfigureAwait(false) != response)
+        {
+            var groups = await GroupsAsync(node, [], cancellation).ConfigureAwait(false);
+            progress.Report(() => $"{groups.Sum(group => group.Calls)} calls are still open.");
+        }
+
+        progress.Clear();
+        await ((Task)response).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (response.IsCanceled || (node.Status is null && node.HasWaited))
+            await error.WriteLineAsync($"The request has no response. {FailedCallRun.RepeatAdvice}").ConfigureAwait(false);
+        return await response.ConfigureAwait(false);
+    }
+
+    private static async Task<List<CallGroupView>> GroupsAsync(NodeClient node, IEnumerable<(string, string)> query, CancellationToken cancellation)
+    {
+        try
+        {
+            return ApiJson.ReadAll<CallGroupView>((await node.GetAsync($"{Root}/groups?{QueryOf(query)}", cancellation).ConfigureAwait(false))?.AsArray());
+        }
+        catch (BadArgumentsException)
+        {
+            // A node of release 0.8 takes the route for a malformed id.
+            return [];
+        }
+    }
+
+    private static string QueryOf(IEnumerable<(string Name, string Value)> query) =>
+        string.Join('&', query.Select(pair => $"{pair.Name}={Uri.EscapeDataString(pair.Value)}"));
+
+    private static string Ids(IReadOnlyList<string> ids) => string.Join(", ", ids.Take(IdsMax)) + (ids.Count > IdsMax ? $" and {ids.Count - IdsMax} more" : "");
+
+    private static IEnumerable<string> ProblemsOf(ReceiptView receipt)
+    {
+        // Errors often name their station, so many similar reasons are shown once.
+        var isLong = receipt.Refused.Count > IdsMax;
+        foreach (var alike in receipt.Refused.GroupBy(refusal => isLong ? $"{CallDetails.ErrorHashOf(refusal.Why, "")}" : $"{refusal}"))
+            yield return $"{Ids([.. alike.Select(refusal => refusal.Letter)])}: {alike.First().Why}";
+        if (receipt.Unlisted > 0) yield return $"{receipt.Unlisted} more calls are still open. Run: analytics dead-letters list";
+        foreach (var warning in receipt.Warnings ?? []) yield return $"Warning: {warning}";
+    }
+
+    private static string Table(List<CallGroupView> groups) => Render(
+        ["module", "calls", "stations", "?first record", "?last record", "example", "error…"],
+        groups.Take(GroupsMax).Select(group => (IReadOnlyList<string>)
+        [
+            group.Module, $"{group.Calls}", $"{group.Stations}", Time(group.From), Time(group.To), group.Example,
+            group.Detail.StartsWith($"{group.Module}: ", StringComparison.Ordinal) ? group.Detail[(group.Module.Length + 2)..] : group.Detail,
+        ])) + (groups.Count > GroupsMax ? "\nSmaller groups are not shown. Select them with --module, --station or --since." : "");
+
+    /// <summary>Returns the route of one dead letter.</summary>
+    public static string PathOf(string id) => $"{Root}/{Id(id)}";
 
     private static string Id(string text) =>
         Core.DeadLetterId.TryParse(text, out var id)
@@ -129,7 +209,7 @@ internal sealed class DeadLetterCommands(CliContext context)
     private static string DescribeReceipt(JsonNode receipt)
     {
         var done = receipt["done"]!.AsArray();
-        return $"{done.Count} {receipt["state"]}{(done.Count > 0 ? ": " + string.Join(", ", done.Select(id => id!.ToString())) : "")}"
+        return $"{done.Count} {receipt["state"]}{(done.Count > 0 ? ": " + Ids([.. done.Select(id => id!.ToString())]) : "")}"
             + (IsTrue(receipt["more"]) ? "\nMore dead letters match. Repeat the command or increase --limit." : "");
     }
 
@@ -159,6 +239,18 @@ internal sealed class DeadLetterCommands(CliContext context)
         Line("written", FormatTime(deadLetter["timestamp"]));
         if (deadLetter["replay_of"] is { } replayed) Line("replay of", $"{replayed}");
         Line("replay", deadLetter["not_replayable"] is { } why ? $"cannot be replayed: {why}" : "possible");
+        if (deadLetter["module"] is { } module)
+        {
+            if (deadLetter["input"] is not JsonObject input) return $"{text}calls      {deadLetter["calls"]}";
+            if (deadLetter["version"] is { } version) Line("version", Visible($"{version}"));
+            if (deadLetter["batch_id"] is { } batch) Line("batch", Visible($"{batch}"));
+            if (deadLetter["causes"] is JsonArray { Count: > 0 } causes) Line("caused by", string.Join(", ", causes));
+            if (deadLetter["snapshot"] is not null) Line("debug", HelpText.AsTyped($"analytics modules try {module} --dead-letter {deadLetter["id"]}"));
+            var title = deadLetter["snapshot"] is null ? "Input, with the previous result of the failed dependency" : "Input";
+            return $"{text}\n{title}\n{ModuleCommands.Summarize(input)}"
+                + (deadLetter["private_state"] is JsonObject state ? $"\n\nPrivate state\n{ModuleCommands.Summarize(state)}" : "");
+        }
+
         var bytes = Convert.FromBase64String(deadLetter["bytes"]!.ToString());
         Line("payload",
             $"{deadLetter["holds"]}, {deadLetter["length"]} bytes, "
@@ -179,7 +271,8 @@ internal sealed class DeadLetterCommands(CliContext context)
         private readonly IReadOnlyList<Option<string?>> options =
         [
             new("--topic") { Description = "Filter by source topic." },
-            new("--reason") { Description = "Filter by reason, such as not-json, no-id or wrong-type." },
+            new("--reason") { Description = "Filter by reason, such as not-json, no-id, wrong-type or call-failed." },
+            new("--module") { Description = "Select the failed and skipped calls of this module." },
             new("--station") { Description = "Filter by station id, for dead letters whose station is known." },
             new("--since")
             {

@@ -48,7 +48,7 @@ internal sealed class ModuleCommands(CliContext context)
 
             The version is a hash of the module's code, files and settings. All nodes should report the same version.
             A row named MODULE.handler shows the module's batch handler.
-            The calls of a SUSPENDED module wait until it works again. The calls of a FAILING module lose their results.
+            The calls of a SUSPENDED module wait until it works again. The calls of a FAILING module become dead letters.
             The "memory" column is the memory of the module's worker processes on all nodes.
             The "mean" column is the mean duration of a call since the nodes started.
             A second table compares each module that declares a "forecast" with the measured values. Its skill is relative to the better of
@@ -141,7 +141,7 @@ internal sealed class ModuleCommands(CliContext context)
     {
         var name = new Argument<string>("NAME") { Description = "Module name, as listed by \"modules list\". It includes the module's batch handler." };
         var by = NodeClient.By("Operator name to record in the event log.");
-        var command = new Command("skip", "End a module's suspension on every node. Its calls fail until one succeeds, so that reading continues.")
+        var command = new Command("skip", "End a module's suspension on every node. Its failed calls become dead letters, so that reading continues.")
         {
             name, by,
         };
@@ -156,7 +156,7 @@ internal sealed class ModuleCommands(CliContext context)
 
     private static string DescribeSkip(JsonNode response) => string.Join('\n', response["nodes"]!.AsArray()
         .Select(node => Visible($"{node!["node"]}: {node["problem"]?.ToString() ?? (IsTrue(node["was_suspended"]) ? "skipped" : "was not suspended")}"))
-        .Append("Calls now fail until one succeeds. \"analytics cluster tail\" lists them with the command that restores their results."));
+        .Append("Failed calls now become dead letters, until a call succeeds or the code changes. To see them, run: analytics dead-letters list"));
 
     private static bool HasReloadedAlike(JsonArray nodes) => nodes.All(node => node!["problem"] is null) && NodesByVersion(nodes).Count <= 1;
 
@@ -167,6 +167,8 @@ internal sealed class ModuleCommands(CliContext context)
     {
         var nodes = response["nodes"]!.AsArray();
         var lines = nodes.Select(node => $"{node!["node"]}: {(node["problem"] is { } problem ? $"kept the previous code: {problem}" : "reloaded")}");
+        if (nodes.Any(node => IsTrue(node!["deployed"])))
+            lines = lines.Append("The code is deployed, so a reload only restarts it. To use changed files, run: analytics modules deploy");
         if (NodesByVersion(nodes) is { Count: > 1 } versions) lines = lines.Append(NodeHealth.DescribeVersions($"{response["module"]}", versions));
         return string.Join('\n', lines.Select(line => Visible(line)));
     }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Diagnostics;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Security;
@@ -110,6 +111,10 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
 
     private string reportedUnreachable = "";
     private bool hasResponded;
+    private readonly long createdAt = Stopwatch.GetTimestamp();
+
+    /// <summary>True if the command has run for so long that a closed connection is no rejection of its protocol.</summary>
+    public bool HasWaited => Stopwatch.GetElapsedTime(createdAt) > TimeSpan.FromSeconds(10);
 
     /// <summary>The status of the last request, or null if it had no response.</summary>
     public HttpStatusCode? Status { get; private set; }
@@ -198,7 +203,7 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
     private string Reason(HttpRequestException failure) => failure.InnerException switch
     {
         // A TLS port ends a plaintext request in this way.
-        _ when !hasResponded && failure.HttpRequestError == HttpRequestError.ResponseEnded && http.BaseAddress is { Scheme: "http" } plain =>
+        _ when !hasResponded && !HasWaited && failure.HttpRequestError == HttpRequestError.ResponseEnded && http.BaseAddress is { Scheme: "http" } plain =>
             $"The server closed the connection, so it may require TLS. Try --address https://{plain.Authority}, and add --ca FILE if this machine does not "
             + "trust the server's certificate.",
         null or SocketException => failure.Message,

@@ -3,13 +3,16 @@ using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Replays;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Configuration.PipelineTables;
 using Analytics.Actors.Node.Http.Stations;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Tool.Authoring;
+using Analytics.Actors.Tool.Cli.Administration;
 using Analytics.Actors.Tool.Cli.Offline;
 using Analytics.Actors.Tool.Cli.Topics;
 using Analytics.Actors.Tool.Offline;
@@ -22,7 +25,14 @@ namespace Analytics.Actors.Tool.Cli.Authoring;
 /// <summary>The <c>modules try</c> command: calls one module locally, the same way as a node would.</summary>
 internal sealed class TryCommand
 {
-    private readonly Argument<string> name = new("NAME") { Description = "Module name in the pipeline file." };
+    private readonly Argument<string> name = new("NAME")
+    {
+        Description = "Module name in the pipeline file. Optional with --dead-letter.", Arity = ArgumentArity.ZeroOrOne,
+    };
+    private readonly Option<string?> deadLetter = new("--dead-letter")
+    {
+        Description = "Use the input and the private state of this failed call, from a running cluster.", HelpName = "ID",
+    };
     private readonly Option<string[]> records = new("--records")
     {
         Description = $"File of records. {TableOptions.RecordsHelp} "
@@ -73,7 +83,7 @@ internal sealed class TryCommand
         this.context = context;
         command = new Command("try", "Call a module once locally and print its input and its result or traceback. Nothing is uploaded.")
         {
-            name, records, encoding, topic, station, at, watch, debug, saveInput, pipeline, config, set,
+            name, records, encoding, topic, station, at, deadLetter, watch, debug, saveInput, pipeline, config, set,
         };
         TableOptions.AddTo(command);
         apiView = new ApiView(context, command, isWatched: false);
@@ -84,8 +94,11 @@ internal sealed class TryCommand
     {
         command.SetAction((parse, cancellation) =>
         {
-            if (parse.GetValue(records) is not [_, ..] && parse.GetValue(station) is null)
-                throw new BadArgumentsException("\"modules try\" requires --records FILE or --station ID.");
+            var hasOwnInput = parse.GetValue(records) is [_, ..] || parse.GetValue(station) is not null;
+            if (parse.GetValue(deadLetter) is not null && hasOwnInput)
+                throw new BadArgumentsException("--dead-letter supplies the input, so it cannot be combined with --records or --station.");
+            if (parse.GetValue(deadLetter) is null && (!hasOwnInput || parse.GetValue(name) is null))
+                throw new BadArgumentsException("\"modules try\" requires --records FILE or --station ID after the module's name, or --dead-letter ID.");
             if (parse.GetValue(at) is not null && parse.GetValue(station) is null)
                 throw new BadArgumentsException("--at requires --station ID, because a batch has one call per station.");
             return parse.GetValue(watch) ? WatchAsync(parse, cancellation) : OnceAsync(parse, Read(parse), cancellation);
@@ -96,6 +109,7 @@ internal sealed class TryCommand
               analytics modules try peak_power --records sample.jsonl --watch
               analytics modules try peak_power --records sample.jsonl --debug
               analytics modules try peak_power --station 4403001 --at METERS:2:1207
+              analytics modules try --dead-letter 3-17 --debug
 
             The module runs with the same interpreter, directories, worker pool and timeout as a node started here with the same --config and --set.
             Anything that the module prints goes to standard error. The exit code is 0 if the module returns, with or without a result,
@@ -145,9 +159,13 @@ internal sealed class TryCommand
 
     private async Task<int> OnceAsync(ParseResult parse, NodeOptions options, CancellationToken cancellation)
     {
-        var wanted = parse.GetValue(name)!;
+        var failed = parse.GetValue(deadLetter) is { } failedId ? await ReadFailedCallAsync(parse, failedId, cancellation).ConfigureAwait(false) : null;
+        if (failed is null && parse.GetValue(deadLetter) is not null) return CommandRoot.Failed;
+        var wanted = parse.GetValue(name) ?? failed!.Value.Module;
         var isRecorded = parse.GetValue(records) is [_, ..];
         var error = parse.InvocationConfiguration.Error;
+        if (failed is { Module: var owner } && owner != wanted)
+            await error.WriteLineAsync($"Warning: The dead letter has the input and the private state of module {owner}.").ConfigureAwait(false);
         using var inputFile = parse.GetValue(saveInput) is { } path ? OutputFile.Create(parse, path, saveInput.Name) : null;
         using var target = isRecorded || parse.GetValue(at) is null ? null
             : await kafka.FindAsync(parse, "analytics-try", cancellation, parse.GetValue(set)).ConfigureAwait(false);
@@ -173,7 +191,7 @@ internal sealed class TryCommand
         });
         var module = debugged?.Module ?? modules.ByName.GetValueOrDefault(wanted)
             ?? throw new BadArgumentsException($"Module \"{wanted}\" has no \"code\" in {options.Pipeline} and is not a built-in module.");
-        ModuleInput? given = null;
+        var given = failed?.Input;
         PastRecords? recorded = null;
         var selected = parse.GetValue(station) is { } typed ? StationIds.InCase(typed, configured.IdCase) : null;
         var batch = parse.GetValue(at) is not { } batchId ? null
@@ -187,7 +205,7 @@ internal sealed class TryCommand
             if (debugged is null && stateful.Contains(wanted)) await error.WriteLineAsync(repeatNote).ConfigureAwait(false);
             await PastCalls.WithStateAsync(stateful, RebuildAsync).ConfigureAwait(false);
         }
-        else
+        else if (given is null)
         {
             var id = parse.GetValue(station)!;
             var shown = await apiView.WithNodeAsync(parse, async node =>
@@ -239,6 +257,22 @@ internal sealed class TryCommand
             var calls = new PastCalls(configured, modules.ByName, stateful, selected, cancellation) { FromMs = fromMs };
             given = new PastInput(configured, configured.Modules[wanted], selected, batch, calls).Find(past, error, cancellation);
         }
+    }
+
+    // Returns null if the request has failed, which the client has reported.
+    private async Task<(string Module, ModuleInput Input)?> ReadFailedCallAsync(ParseResult parse, string id, CancellationToken cancellation)
+    {
+        JsonNode? view = null;
+        await apiView.WithNodeAsync(parse, async node =>
+        {
+            view = await node.GetAsync(DeadLetterCommands.PathOf(id), cancellation).ConfigureAwait(false);
+            return CommandRoot.Done;
+        }).ConfigureAwait(false);
+        if (view is null) return null;
+        if (view["module"] is null) throw new BadArgumentsException($"Dead letter {id} has no input of a module call. Its reason is {view["reason"]}.");
+        if (view["snapshot"] is not { } snapshot)
+            throw new BadArgumentsException($"Dead letter {id} has no complete input. {Visible($"{view["not_replayable"]}")}");
+        return ($"{view["module"]}", KeptCall.InputOf(KeptCallState.Parser.ParseFrom(Convert.FromBase64String($"{snapshot}")), $"{view["station"]}"));
     }
 
     private static string RecordsExample(PipelineConfiguration pipeline, string? declaration, string module, string id)

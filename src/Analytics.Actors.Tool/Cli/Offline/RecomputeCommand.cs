@@ -62,6 +62,7 @@ internal sealed class RecomputeCommand
             The command reads the source topics from Kafka and runs the code on this machine. It does not change the state of any node.
             Published uploads have their original batch_id, a higher revision and "recomputed": true. Dependent modules ignore them.
             You can interrupt the command and repeat it. A repeat skips the results that have already been published.
+            Afterwards, discard the failed calls of the range with "analytics dead-letters discard", so that no replay replaces the results.
             """);
         return command;
     }

@@ -78,9 +78,8 @@ public class HandlerCallTests
     {
         var node = new CoreNode(Handled()).Module(Handler, _ => Error("no"));
         node.Produce(Meters, Values(1, "A"));
-        var delayMs = node.Shard.Handlers.NextDueMs!.Value - node.NowMs;
         node.Core.Handle(new TimePassed(), node.NowMs - 3_600_000, []);
-        node.Shard.Handlers.NextDueMs.ShouldBe(node.NowMs - 3_600_000 + delayMs);
+        node.Shard.Handlers.NextDueMs.ShouldBe(node.NowMs - 3_600_000 + 300, "the delay with the largest jitter");
     }
 
     [Theory]

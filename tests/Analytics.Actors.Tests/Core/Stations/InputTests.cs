@@ -198,7 +198,7 @@ public class InputTests
             return call.Call.Id.Attempt == 1 ? Error("again") : Result(call.Input.ToJsonString());
         });
         node.Produce(Meters, """[{"stationId":"S1","value":{"deep":[1,2]}}]""");
-        node.Advance(200);
+        node.Advance(300);
         node.Calls.Count.ShouldBe(3);
         node.Calls.Where(call => call.Module == "n" || call.Call.Id.Attempt == 2).ShouldAllBe(call =>
             JsonNode.Parse(call.Call.Input.ToJson(), null, default)!["value"]!.ToJsonString() == """{"deep":[1,2]}""");

@@ -158,7 +158,7 @@ public class StationDefects
             return Error("after editing");
         });
         node.Produce(Meters, $$"""[{"stationId":"S1","value":{{held}}}]""");
-        node.Advance(200);
+        node.Advance(300);
         returned.ShouldNotBeNull();
         node.Uploads("m").Single()["stations"]![0]!["value"]!.ToJsonString().ShouldBe(held, "the second attempt has a copy of its own");
         node.Calls.Single(call => call.Module == "n").Input["value"]!.ToJsonString().ShouldBe(held);

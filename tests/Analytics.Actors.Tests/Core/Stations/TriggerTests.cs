@@ -199,11 +199,11 @@ public class TriggerTests
         node.Calls.Count.ShouldBe(2);
         node.Advance(199);
         node.Calls.Count.ShouldBe(2);
-        node.Advance(1);
+        node.Advance(101);
         node.Calls.Count.ShouldBe(4);
-        node.Advance(399);
+        node.Advance(299);
         node.Calls.Count.ShouldBe(4);
-        node.Advance(1);
+        node.Advance(301);
         node.Calls.Count.ShouldBe(6);
         node.Advance(50_000);
         node.Calls.Count.ShouldBe(6);
@@ -220,7 +220,7 @@ public class TriggerTests
         node.Produce(Meters, Values(1, "S1"));
         node.Produce(Meters, Values(2, "S1"));
         node.Calls.Count.ShouldBe(1);
-        node.Advance(200);
+        node.Advance(300);
         node.Calls.Select(call => (int)call.Input["value"]!).ShouldBe([1, 1, 2]);
     }
 
@@ -329,7 +329,7 @@ public class TriggerTests
         var node = new CoreNode(OneModule("\"retries\": 2, \"batch\": { \"kind\": \"record\", \"deadline\": \"1h\" }")).Hold("m");
         node.Produce(Meters, Values(1, "S1"));
         node.Complete("m", "S1", Error("1"));
-        node.Advance(200);
+        node.Advance(300);
         node.Complete("m", "S1", Error("2"));
         // Two attempts have failed and none is running, so the third attempt is still due.
         node.Restart();

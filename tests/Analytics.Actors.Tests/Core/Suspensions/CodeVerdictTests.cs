@@ -9,23 +9,32 @@ public sealed class CodeVerdictTests
 
     private readonly SupervisorBench bench = new();
 
-    private CodeStatus Status => bench.Supervisor.StatusOf("m");
+    private CodeStatus Status => bench.Supervisor["m"].Status;
 
     [Fact]
-    public void A_suspension_blames_the_code_until_a_call_succeeds()
+    public void A_suspension_for_timeouts_blames_the_code_until_a_call_succeeds()
     {
-        bench.Fail("A", "B", "C");
-        Status.ShouldBe(new CodeStatus(true, 0, 0, "down", RepeatedCalls: 3, FailedCalls: 0));
+        foreach (var station in (string[])["A", "B", "C"]) bench.End(bench.Begin(station), CoreNode.TimedOut);
+        Status.ShouldBe(new CodeStatus(true, 0, 0, CoreNode.TimedOut.Reason, RepeatedCalls: 3, FailedCalls: 0));
         (bench.Offer, bench.ProbeOutcome) = (_ => bench.NewCall("A"), Success);
         bench.Advance(3_000);
         Status.ShouldBe(new CodeStatus(true, 1, 0, null, 3, 0));
     }
 
     [Fact]
+    public void Errors_for_the_first_stations_of_a_record_blame_no_code()
+    {
+        bench.Fail("A", "B", "C");
+        (bench.Offer, bench.ProbeOutcome) = (_ => bench.NewCall("A"), CoreNode.Error("bad"));
+        bench.Advance(2_000);
+        (bench.IsSuspended, Status.Error).ShouldBe((true, null));
+    }
+
+    [Fact]
     public void Code_that_replaces_suspended_code_is_blamed_after_two_failed_probes()
     {
         bench.Fail("A", "B", "C");
-        bench.Supervisor.CodeReplaced("m", bench.NowMs);
+        bench.Supervisor["m"].CodeReplaced(bench.NowMs);
         (bench.Offer, bench.ProbeOutcome) = (_ => bench.NewCall("A"), CoreNode.Error("still down"));
         while (bench.Started.Count < 2)
         {
@@ -44,8 +53,10 @@ public sealed class CodeVerdictTests
         bench.End(bench.Begin("Good"), Success);
         bench.Fail("A", "B", "C");
         bench.Advance(2_000);
-        (bench.IsSuspended, Status.Error).ShouldBe((true, null));
+        (bench.IsSuspended, Status.Error).ShouldBe((false, null));
         bench.End(bench.Started[0].Call, succeeds ? Success : CoreNode.Error("down"));
+        (bench.Offer, bench.ProbeOutcome) = (_ => bench.NewCall("A"), CoreNode.Error("down"));
+        bench.Advance(4_000);
         (Status.Error, Status.FailedCalls).ShouldBe((failure, 0));
     }
 
@@ -55,7 +66,7 @@ public sealed class CodeVerdictTests
         bench.Fail("A");
         bench.End(bench.Begin("B"), Success);
         Status.ShouldBe(new CodeStatus(true, 1, 1, null, RepeatedCalls: 0, FailedCalls: 1));
-        bench.Supervisor.CodeReplaced("m", bench.NowMs);
+        bench.Supervisor["m"].CodeReplaced(bench.NowMs);
         Status.ShouldBe(new CodeStatus(false, 0, 0, null, RepeatedCalls: 0, FailedCalls: 1));
     }
 }

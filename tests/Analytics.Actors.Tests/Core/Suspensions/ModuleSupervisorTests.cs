@@ -16,7 +16,7 @@ public class ModuleSupervisorTests
         bench.Fail("a", "b");
         bench.Outcomes.ShouldBeEmpty();
         bench.Fail("c");
-        bench.Supervisor.Admit(bench.NewCall("d")).ShouldBeFalse();
+        bench.Supervisor["m"].Admit(bench.NewCall("d")).ShouldBeFalse();
         bench.Outcomes.ShouldBe(["a Deferred", "b Deferred", "c Deferred", "d Deferred"]);
         bench.Supervisor.Outages(bench.NowMs).ShouldHaveSingleItem().ShouldBe(new ModuleOutage("m", true, 0, "down", 0, 0));
     }
@@ -44,7 +44,6 @@ public class ModuleSupervisorTests
         bench.Supervisor.Outages(bench.NowMs).ShouldHaveSingleItem().ShouldBe(new ModuleOutage("m", false, 0, "broken", 0, 4));
         bench.End(bench.Begin("a"), Nothing);
         bench.Supervisor.Outages(bench.NowMs).ShouldBeEmpty();
-        bench.Events.ShouldBe([new CallsLost("m", 4, 100, 100, IsFinal: true)]);
     }
 
     [Fact]
@@ -68,9 +67,10 @@ public class ModuleSupervisorTests
         bench.Advance(36_000);
         bench.Started.Select(probe => $"{probe.AtMs / 1_000} {probe.Call.Input.Station}")
             .ShouldBe(["1 Oldest", "3 Newest", "7 Oldest", "15 Newest", "25 Oldest", "35 Newest"]);
+        bench.Renewals.ShouldBe(6);
 
         bench.ProbeOutcome = Result("{}");
-        bench.Supervisor.CodeReplaced("m", bench.NowMs);
+        bench.Supervisor["m"].CodeReplaced(bench.NowMs);
         bench.Advance(50);
         bench.IsSuspended.ShouldBeFalse();
     }
@@ -82,8 +82,17 @@ public class ModuleSupervisorTests
         (bench.Offer, bench.ProbeOutcome) = (_ => oldest, Result("{}"));
         bench.Fail("a", "b", "c");
         bench.Advance(1_100);
-        bench.Supervisor.Admit(oldest with { }).ShouldBeFalse();
+        bench.Supervisor["m"].Admit(oldest with { }).ShouldBeFalse();
         bench.Outcomes[^1].ShouldBe("a Result");
+    }
+
+    [Fact]
+    public void A_control_call_that_never_starts_suspends_the_module_and_blames_no_code()
+    {
+        bench.End(bench.Begin("good"), Result("{}"));
+        bench.Fail("a", "b", "c");
+        bench.Advance(61_000);
+        (bench.IsSuspended, bench.Supervisor["m"].Status.Error).ShouldBe((true, null));
     }
 
     [Theory]
@@ -95,7 +104,7 @@ public class ModuleSupervisorTests
         bench.Fail("a", "b", "c");
         var control = bench.Started.ShouldHaveSingleItem().Call;
         control.Input.Station.ShouldBe("good");
-        bench.Supervisor.Admit(bench.NewCall("good")).ShouldBeFalse("the calls of a station must not overlap");
+        bench.Supervisor["m"].Admit(bench.NewCall("good")).ShouldBeFalse("the calls of a station must not overlap");
         bench.End(control, succeedsAgain ? Result("{}") : Error("down"));
         bench.IsSuspended.ShouldBe(!succeedsAgain);
         bench.Outcomes.Skip(1).ShouldAllBe(outcome => outcome.EndsWith(succeedsAgain ? "Error" : "Deferred", StringComparison.Ordinal));
@@ -111,7 +120,66 @@ public class ModuleSupervisorTests
     }
 
     [Fact]
-    public void Only_paused_reading_counts_towards_maxPause_and_the_lost_calls_are_reported()
+    public void Successes_for_older_records_neither_end_newer_calls_nor_hide_their_outage()
+    {
+        foreach (var station in (string[])["a", "b", "c"])
+        {
+            bench.Fail(station);
+            bench.Advance(1_000);
+            bench.End(bench.Begin("slow", recordMs: 50), Result("{}"));
+        }
+
+        bench.IsSuspended.ShouldBeFalse();
+        bench.Advance(3_100);
+        bench.Outcomes.Skip(3).ShouldBe(["a Deferred", "b Deferred", "c Deferred"]);
+    }
+
+    [Fact]
+    public void A_bad_station_that_is_ahead_of_all_others_waits_for_a_minute_at_most()
+    {
+        bench.Fail("a");
+        while (!bench.Outcomes.Contains("a Error") && bench.NowMs < 100_000)
+        {
+            bench.Advance(1_000);
+            bench.End(bench.Begin("slow", recordMs: 50), Result("{}"));
+        }
+
+        bench.NowMs.ShouldBe(60_000);
+    }
+
+    [Fact]
+    public void A_broken_fix_after_a_skip_is_suspended_and_blamed()
+    {
+        void FailAgain()
+        {
+            foreach (var station in (string[])["a", "b", "c"]) bench.End(bench.Begin(station, hasWorked: false), Error("broken"));
+        }
+
+        bench.Fail("a", "b", "c");
+        bench.Supervisor["m"].Skip(bench.NowMs);
+        FailAgain();
+        bench.Supervisor["m"].CodeReplaced(bench.NowMs);
+        FailAgain();
+        (bench.IsSuspended, bench.Supervisor["m"].Status.Error).ShouldBe((true, null), "these stations may have been bad before the skip");
+        (bench.Offer, bench.ProbeOutcome) = (_ => bench.NewCall("d"), Error("broken"));
+        bench.Advance(4_000);
+        bench.Supervisor["m"].Status.Error.ShouldBe("broken");
+        bench.Outcomes.Skip(3).ShouldBe(["a Error", "b Error", "c Error", "a Deferred", "b Deferred", "c Deferred"]);
+    }
+
+    [Fact]
+    public void A_fleet_that_is_too_small_for_a_suspension_renews_its_workers_but_a_known_bad_station_does_not()
+    {
+        for (var call = 0; call < 5; call++) bench.End(bench.Begin("bad", hasWorked: false), Error("bad"));
+        bench.Fail("a");
+        bench.Advance(7_000);
+        bench.Renewals.ShouldBe(0);
+        bench.End(bench.Begin("a", hasWorked: false), Error("down"));
+        bench.Renewals.ShouldBe(1);
+    }
+
+    [Fact]
+    public void Only_paused_reading_counts_towards_maxPause()
     {
         var limited = new SupervisorBench("\"retries\": 0, \"maxPause\": \"5s\"");
         limited.Fail("a", "b", "c");
@@ -123,9 +191,8 @@ public class ModuleSupervisorTests
         limited.Events[^1].ShouldBeOfType<SuspensionEnded>().Cause.ShouldBe(SuspensionEnd.MaxPause);
 
         foreach (var recordMs in (long[])[300, 200, 400, 250]) limited.End(limited.Begin($"S{recordMs}", recordMs), Error("down"));
-        limited.Advance(10_000);
+        limited.Supervisor.Outages(limited.NowMs).ShouldHaveSingleItem().FailedCalls.ShouldBe(4);
         limited.End(limited.Begin("a"), Result("{}"));
-        limited.Events.OfType<CallsLost>().ShouldBe([new CallsLost("m", 4, 200, 400, false), new CallsLost("m", 4, 200, 400, true)]);
         limited.End(limited.Begin("a", 500), Error("down") with { IsUnloadable = true });
         limited.IsSuspended.ShouldBeTrue("the success has ended the period in which calls fail");
     }
@@ -156,7 +223,7 @@ public class ModuleSupervisorTests
     public void A_call_of_replaced_code_is_repeated_if_it_fails_and_blocks_nothing()
     {
         var (fails, hangs, succeeds) = (bench.Begin("fails"), bench.Begin("hangs"), bench.Begin("succeeds"));
-        bench.Supervisor.CodeReplaced("m", bench.NowMs);
+        bench.Supervisor["m"].CodeReplaced(bench.NowMs);
         bench.End(fails, Error("old"));
         bench.End(hangs, TimedOut, releases: false);
         bench.End(succeeds, Result("{}"));
@@ -167,10 +234,10 @@ public class ModuleSupervisorTests
     [Fact]
     public void A_rollback_does_not_wait_for_the_calls_of_code_that_has_never_succeeded()
     {
-        bench.Supervisor.CodeReplaced("m", bench.NowMs);
+        bench.Supervisor["m"].CodeReplaced(bench.NowMs);
         var hangs = bench.Begin("hangs");
         bench.Messages.ShouldHaveSingleItem().ShouldBe(new CallDoubted(hangs.Id, HasEnded: false));
-        bench.Supervisor.CodeReplaced("m", bench.NowMs);
+        bench.Supervisor["m"].CodeReplaced(bench.NowMs);
         bench.End(hangs, TimedOut, releases: false);
         bench.Outcomes.ShouldBe(["hangs Deferred"]);
         bench.Canceled.ShouldBe([hangs]);
@@ -195,7 +262,7 @@ public class ModuleSupervisorTests
             foreach (var station in (string[])["a", "b", "c"]) bench.End(bench.Begin(station, recordMs: 600_000), Error("bad"));
         }
 
-        (bench.Offer, bench.ProbeOutcome) = (kind => kind == ProbeKind.Newest ? bench.NewCall("d") : null, Result("{}"));
+        (bench.Offer, bench.ProbeOutcome) = (kind => kind == ProbeKind.Newest ? bench.NewCall("d", 1_000) : null, Result("{}"));
         FailBadRecord();
         bench.Advance(3_000);
         FailBadRecord();

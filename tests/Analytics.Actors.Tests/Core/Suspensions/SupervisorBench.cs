@@ -27,6 +27,7 @@ internal sealed class SupervisorBench : ISupervisorHost
     }
 
     public ModuleSupervisor Supervisor { get; }
+    public int Renewals { get; private set; }
     public long NowMs { get; private set; }
 
     /// <summary>The outcomes that the shard has received, as "station kind".</summary>
@@ -47,21 +48,22 @@ internal sealed class SupervisorBench : ISupervisorHost
 
     public bool IsSuspended => Supervisor.Outages(NowMs).Any(outage => outage.IsSuspended);
 
+    // A record after 1,000 ms is ahead of the clock.
     public ModuleCall NewCall(string station, long recordMs = 100, bool hasWorked = true)
     {
         var id = new CallId(new ShardId(0), new Epoch(1), stations.Count + 1, 1);
         stations[id] = station;
-        return new ModuleCall(id, module, new ModuleInput(station, recordMs, [], NoTopics)) { RecordMs = recordMs, HasWorked = hasWorked };
+        return new ModuleCall(id, module, new ModuleInput(station, Math.Min(recordMs, 1_000), [], NoTopics)) { RecordMs = recordMs, HasWorked = hasWorked };
     }
 
     public ModuleCall Begin(string station, long recordMs = 100, bool hasWorked = true)
     {
         var call = NewCall(station, recordMs, hasWorked);
-        Supervisor.Admit(call).ShouldBeTrue();
+        Supervisor["m"].Admit(call).ShouldBeTrue();
         return call;
     }
 
-    public void End(ModuleCall call, CallOutcome outcome, bool releases = true) => Supervisor.Returned(call, outcome, releases, NowMs);
+    public void End(ModuleCall call, CallOutcome outcome, bool releases = true) => Supervisor["m"].Returned(call, outcome, releases, NowMs);
 
     public void Fail(params string[] failing)
     {
@@ -99,6 +101,8 @@ internal sealed class SupervisorBench : ISupervisorHost
     }
 
     public void Cancel(IReadOnlySet<ModuleCall> calls) => Canceled.AddRange(calls);
+
+    public void Renew(string module) => Renewals++;
 
     public void WakeAt(long dueMs)
     {

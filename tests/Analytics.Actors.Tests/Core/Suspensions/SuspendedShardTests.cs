@@ -11,7 +11,7 @@ namespace Analytics.Actors.Tests.Core.Suspensions;
 public class SuspendedShardTests
 {
     private static readonly ModuleSuspended Suspend = new("m");
-    private static readonly ModuleResumed Resume = new("m", RestoresAttempts: true);
+    private static readonly ModuleResumed Resume = new("m");
 
     [Fact]
     public void A_checkpoint_writes_the_input_of_a_held_call_once_and_a_new_owner_passes_it_on_unchanged()

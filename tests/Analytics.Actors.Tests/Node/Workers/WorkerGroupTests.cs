@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Analytics.Actors.Tests.Node.Workers;
 
 /// <summary>Tests on virtual time how calls are assigned to worker processes, and what happens to calls when a process or a call fails.</summary>
-public sealed class WorkerGroupTests : IAsyncLifetime
+public sealed partial class WorkerGroupTests : IAsyncLifetime
 {
     internal static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(30);
     private static readonly ModuleConfiguration Module = PipelineFiles.Valid(PipelineFiles.WithModule($$"""
@@ -228,13 +228,14 @@ public sealed class WorkerGroupTests : IAsyncLifetime
     {
         Start(processes: 1, threads: 1);
         Call([.. Enumerable.Range(0, 20).Select(number => $"{number}")]);
-        for (var death = 0; death < 5; death++)
+        // Each station is repeated once, alone, and the fifth station reaches the limit.
+        for (var death = 0; death < 9; death++)
         {
             workers[^1].Ready();
             workers[^1].End("signal 11");
         }
 
-        workers.Count.ShouldBe(5);
+        workers.Count.ShouldBe(9);
         outcomes.Count.ShouldBe(20);
         outcomes[^1].ShouldEndWith("keep crashing: signal 11");
     }

@@ -73,9 +73,10 @@ internal sealed class RecomputeCluster : IAsyncDisposable
     public void SetFactor(int factor) =>
         File.WriteAllText(PathOf("modules/sample.py"), Code.Replace("FACTOR = 1", $"FACTOR = {factor}", StringComparison.Ordinal));
 
-    public async Task StartNodeAsync()
+    public async Task StartNodeAsync(Func<NodeOptions, NodeOptions>? adjust = null)
     {
-        Node = new LiveNode(LiveNode.Options(Broker.BootstrapServers, folder.FullName) with { Code = CodeOptions.Beside(PathOf("pipeline.json")) }, Pipeline);
+        var options = LiveNode.Options(Broker.BootstrapServers, folder.FullName) with { Code = CodeOptions.Beside(PathOf("pipeline.json")) };
+        Node = new LiveNode(adjust?.Invoke(options) ?? options, Pipeline);
         await Node.StartAsync();
         await Node.WaitReadyAsync();
     }

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Workers;
 using Analytics.Actors.Tests.Node.Http;
 
 namespace Analytics.Actors.Tests.Node.Hosting.Deployments;
@@ -35,8 +36,11 @@ public sealed class DeploymentTests : IAsyncLifetime
         (await cluster.RunAsync("cluster", "tail", "--once")).Output.ShouldMatch(@"deployed.*version 3 \(New model\): archive \w{12}: m .*by anna");
         (await cluster.TryDeployAsync()).Output.ShouldStartWith("No changes. Version 3");
 
+        int WorkerOf() => ((PythonModule)cluster.Node.Host.Context.Modules.All["m"]).Workers.Status.Processes[0];
+        var worker = WorkerOf();
         var reload = await cluster.RunAsync("modules", "reload", "m");
-        (reload.Code, reload.Output.Contains("analytics modules deploy", StringComparison.Ordinal)).ShouldBe((1, true));
+        (reload.Code, reload.Output.Contains("analytics modules deploy", StringComparison.Ordinal)).ShouldBe((0, true));
+        WorkerOf().ShouldNotBe(worker);
         await cluster.ApplyAsync(text.Replace("\"files\"", "\"settings\": { \"suffix\": \"!\" }, \"files\""));
         Directory.Delete(cluster.PathOf("modules"), recursive: true);
         await cluster.StopAsync(cluster.Node);

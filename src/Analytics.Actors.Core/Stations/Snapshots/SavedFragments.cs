@@ -1,17 +1,19 @@
+using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Grids;
 using Analytics.Actors.Core.Windows.Shaping;
 
-namespace Analytics.Actors.Core.Shards;
+namespace Analytics.Actors.Core.Stations.Snapshots;
 
-/// <summary>Stores and restores the fragment of a pending call whose window has changed since the capture.</summary>
+/// <summary>Stores and restores the input of a call that cannot be rebuilt from the current windows.</summary>
 internal static class SavedFragments
 {
     /// <param name="forecast">The declaration of the called module, whose result can be scored only with the measured values of its input.</param>
-    public static void Save(InputFragment fragment, CapturedTopic saved, ForecastConfiguration? forecast)
+    public static void Save(InputFragment fragment, Protocol.CapturedTopic saved, ForecastConfiguration? forecast)
     {
         saved.Json = fragment.Saved;
         if (fragment.FilledPeriods is { } filled) saved.FilledPeriods = filled;
@@ -28,7 +30,35 @@ internal static class SavedFragments
         return saved;
     }
 
-    public static InputFragment? Load(CapturedTopic saved)
+    /// <summary>Returns a topic with its data, so that it no longer depends on a window.</summary>
+    public static Protocol.CapturedTopic SaveTopic(in CapturedTopic captured, ForecastConfiguration? forecast)
+    {
+        var saved = new Protocol.CapturedTopic
+        {
+            Topic = captured.Topic, Status = (int)captured.Status, Reason = captured.Reason, AgeSeconds = captured.AgeSeconds, Stale = captured.IsStale,
+            Superseded = true,
+        };
+        try
+        {
+            // Some fragments create their JSON only now.
+            if (captured.Fragment is { } fragment) Save(fragment, saved, forecast);
+        }
+        catch (Exception cause)
+        {
+            saved.Status = (int)TopicStatus.Faulted;
+            saved.Reason = $"Cannot build the module input from the window of {captured.Topic}: {RecordFault.Describe(cause)}";
+        }
+
+        return saved;
+    }
+
+    public static CapturedTopic LoadTopic(Protocol.CapturedTopic saved) =>
+        new(saved.Topic, (TopicStatus)saved.Status, saved.Reason, saved.AgeSeconds, Load(saved), null, -1) { IsStale = saved.Stale };
+
+    public static EventSpan? SpanOf(TriggerState saved) =>
+        saved.SpanRevision > 0 ? new EventSpan(saved.SpanStartMs, saved.SpanEndMs, saved.SpanRevision) : null;
+
+    public static InputFragment? Load(Protocol.CapturedTopic saved)
     {
         if (saved.Json.IsEmpty) return null;
         var fields = JsonFragment.Parse(saved.Json.Memory);

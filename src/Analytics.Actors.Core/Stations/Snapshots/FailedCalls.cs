@@ -1,0 +1,124 @@
+using Analytics.Actors.Core.Batches;
+using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Records;
+using Google.Protobuf;
+
+namespace Analytics.Actors.Core.Stations.Snapshots;
+
+/// <summary>Keeps failed calls as dead letters, with everything that a replay needs.</summary>
+/// <remarks>
+/// Invariant: the checkpoint that has the outcome of a failed call also has its dead letter. A skipped dependent gets its own dead letter, because it can end
+/// much later, after its other dependencies and its earlier calls.
+/// </remarks>
+internal static class FailedCalls
+{
+    /// <summary>Handles a final outcome. If the call has become a dead letter, returns the reference for its dependents.</summary>
+    /// <param name="isAborted">True if the node has failed the call, and not the module.</param>
+    public static FailedDependency? Record(Station station, ModuleConfiguration module, Trigger trigger, in CallOutcome outcome, bool isAborted, long nowMs)
+    {
+        if (!outcome.IsSuccess || trigger.FailedDependencies is [_, ..]) return Keep(station, module, trigger, outcome, isAborted, nowMs);
+        if (outcome.Kind == CallOutcomeKind.Result && station.Context.Outputs.DeadLetters.FailedWindowMs > 0) Supersede(station, trigger, nowMs);
+        return null;
+    }
+
+    /// <param name="failure">Null if the trigger no longer lacks the output.</param>
+    public static void SetDependency(Trigger trigger, string output, FailedDependency? failure)
+    {
+        for (var index = (trigger.FailedDependencies?.Count ?? 0) - 1; index >= 0; index--)
+            if (trigger.FailedDependencies![index].Topic == output) trigger.FailedDependencies.RemoveAt(index);
+        if (failure is not null) (trigger.FailedDependencies ??= []).Add(failure);
+    }
+
+    /// <summary>Returns true if dependents may see earlier results. With the default declaration, each result replaces the whole window.</summary>
+    public static bool HasOutputHistory(PipelineConfiguration pipeline, ModuleConfiguration module) =>
+        !pipeline.Plans.ReadersOf(module.OutputTopic).IsEmpty
+        && pipeline.Topics[module.OutputTopic] is not { Mode: UpdateMode.Append, Shape: ShapeKind.Flat or ShapeKind.Fields, Window: 1 };
+
+    private static FailedDependency? Keep(Station station, ModuleConfiguration module, Trigger trigger, in CallOutcome outcome, bool isAborted, long nowMs)
+    {
+        var outputs = station.Context.Outputs;
+        // A consumer learns of any other failure from the upload of its batch.
+        var isPublished = isAborted || (!outcome.IsSuccess && trigger.Batches.Count == 0);
+        var first = trigger.Batches is [var oldest, ..] ? oldest : new PendingBatch("", new SourcePartition(module.OutputTopic, 0, 0), -1);
+        var reason = outcome.IsSuccess ? SkipReason(station, trigger) : new Rejection(DeadLetter.CallFailed, $"{module.Name}: {outcome.Reason}");
+        var notice = DeadLetter.Of(first.Source, first.Offset, 0, station.Id, reason, default, nowMs) with { TraceParent = trigger.Traces.Newest };
+        if (!outputs.Settings.HasStore)
+        {
+            if (isPublished) outputs.Reject(notice);
+            return null;
+        }
+
+        var bytes = Save(station, module, trigger, nowMs).ToByteArray();
+        var causes = (trigger.FailedDependencies ?? []).SelectMany(dependency => dependency.DeadLetters).Distinct().ToList();
+        var recordMs = trigger.Batches is [.., { RecordMs: > 0 } last] ? last.RecordMs : trigger.RecordMs > 0 ? trigger.RecordMs : nowMs;
+        var firstRecordMs = first.RecordMs > 0 ? Math.Min(first.RecordMs, recordMs) : recordMs;
+        var kept = outputs.DeadLetters.Add(DeadLetter.Of(first.Source, first.Offset, 0, station.Id, reason, bytes, nowMs) with
+        {
+            RecordTimestampMs = recordMs,
+            Call = new CallDetails(module.Name, BatchOf(trigger), outcome.Version ?? "", firstRecordMs) { Causes = CallDetails.ParseIds(causes) },
+        });
+        if (isPublished) outputs.Publish(notice.ForStorage(kept.Id!.Value));
+        station.Calls.Of(module.Name).SupersededWindowMs = 0;
+        var windowMs = trigger.Span?.StartMs ?? trigger.Batches.Max(batch => batch.WindowStartMs) ?? 0;
+        outputs.DeadLetters.FailedWindowMs = Math.Max(outputs.DeadLetters.FailedWindowMs, windowMs);
+        return new FailedDependency { Topic = module.OutputTopic, DeadLetters = { $"{kept.Id}", causes } };
+    }
+
+    private static Rejection SkipReason(Station station, Trigger trigger)
+    {
+        var modules = trigger.FailedDependencies!.Select(failed => station.Context.Pipeline.Topics.GetValueOrDefault(failed.Topic)?.OutputOf ?? failed.Topic);
+        return new Rejection(DeadLetter.CallSkipped, $"{trigger.Module}: skipped for lack of a result of {string.Join(" and ", modules)}");
+    }
+
+    private static string BatchOf(Trigger trigger) =>
+        trigger.Span is { } span ? $"{trigger.Module}:{span.Start}" : trigger.Batches is [.., var last] ? last.BatchId : "";
+
+    private static void Supersede(Station station, Trigger trigger, long nowMs)
+    {
+        var outputs = station.Context.Outputs;
+        var deadLetters = outputs.DeadLetters;
+        if (trigger.Span is { Revision: > 1 } span && span.StartMs <= deadLetters.FailedWindowMs) Add(BatchOf(trigger));
+        foreach (var batch in trigger.Batches)
+        {
+            var queue = station.Calls.Of(trigger.Module);
+            if (batch.WindowStartMs is not { } startMs || startMs > deadLetters.FailedWindowMs || startMs == queue.SupersededWindowMs) continue;
+            queue.SupersededWindowMs = startMs;
+            Add(batch.BatchId);
+        }
+
+        void Add(string batch) =>
+            deadLetters.Change(new CallsSuperseded(station.Id, trigger.Module, batch, new DeadLetterId(outputs.Shard, deadLetters.LastNumber), nowMs));
+    }
+
+    private static KeptCallState Save(Station station, ModuleConfiguration module, Trigger trigger, long nowMs)
+    {
+        if (trigger.Captured is null)
+        {
+            trigger.Captured = Inputs.Capture(station, module, trigger, nowMs);
+            if (module.ReadsOwnOutput) trigger.Captured = Inputs.WithLastResult(station, module, trigger, nowMs);
+        }
+
+        var output = HasOutputHistory(station.Context.Pipeline, module) ? station.Windows.Find(module.OutputTopic) : null;
+        return new KeptCallState
+        {
+            Call = new TriggerState
+            {
+                Batches = { trigger.Batches.Select(batch => BatchStateMessage.ToMessage(batch)) },
+                CapturedMs = trigger.Captured.TimeMs,
+                Topics = { trigger.Captured.Topics.Select(captured => SavedFragments.SaveTopic(captured, module.Forecast)) },
+                SpanStartMs = trigger.Span?.StartMs ?? 0,
+                SpanEndMs = trigger.Span?.EndMs ?? 0,
+                SpanRevision = trigger.Span?.Revision ?? 0,
+                Unrequested = !trigger.IsRequested,
+                FailedDependencies = { trigger.FailedDependencies ?? [] },
+            },
+            State = UnsafeByteOperations.UnsafeWrap(station.States?.Of(module.Name) ?? default),
+            OutputWindow = UnsafeByteOperations.UnsafeWrap(output is { IsEmpty: false } ? output.Save() : []),
+            HasCrashed = AttemptPolicy.CrashFailureOf(module, trigger) is not null,
+        };
+    }
+}

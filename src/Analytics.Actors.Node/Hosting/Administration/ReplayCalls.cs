@@ -1,0 +1,39 @@
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Stations;
+using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Hosting.Calls;
+
+namespace Analytics.Actors.Node.Hosting.Administration;
+
+/// <summary>Runs replayed calls with their retries. They bypass the supervisor, so their failures are no evidence of an outage.</summary>
+internal sealed class ReplayCalls(SupervisedPool pool, NodeOptions options, TimeProvider time)
+{
+    /// <summary>Returns the name of the module or of its handler if this node has suspended it.</summary>
+    public string? FindSuspended(ModuleConfiguration module) =>
+        pool.Outages.FirstOrDefault(outage => outage.IsSuspended && (outage.Module == module.Name || outage.Module == module.Handler?.Name))?.Module;
+
+    /// <summary>Returns the final outcomes of calls of one module, in their order.</summary>
+    public async Task<CallOutcome[]> RunAsync(ModuleConfiguration module, IReadOnlyList<ModuleCall> calls, CancellationToken cancellation)
+    {
+        var outcomes = new CallOutcome[calls.Count];
+        // A running call cannot yield, so half of the pool stays free for live calls.
+        var workers = options.WorkersOf(module.Pool);
+        var parallel = new ParallelOptions { MaxDegreeOfParallelism = Math.Max(1, workers.Processes * workers.Threads / 2), CancellationToken = cancellation };
+        var pending = Enumerable.Range(0, calls.Count).ToList();
+        for (var attempt = 1; pending.Count > 0; attempt++)
+        {
+            if (attempt > 1)
+                await Task.Delay(TimeSpan.FromMilliseconds(AttemptPolicy.RetryDelayMs(module, attempt - 1, 0)), time, cancellation).ConfigureAwait(false);
+            await Parallel.ForEachAsync(pending.Chunk(Math.Max(1, module.MaxStations)), parallel, async (group, stop) =>
+            {
+                var returned = await pool.Pool.RunAsync(Array.ConvertAll(group, index => calls[index]), stop).ConfigureAwait(false);
+                foreach (var (index, outcome) in group.Zip(returned)) outcomes[index] = outcome;
+            }).ConfigureAwait(false);
+            // A reload defers the queued calls.
+            pending.RemoveAll(index => outcomes[index].Kind != CallOutcomeKind.Deferred && !AttemptPolicy.IsRetried(module, attempt, outcomes[index]));
+        }
+
+        return outcomes;
+    }
+}

@@ -1,0 +1,63 @@
+using System.Globalization;
+using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records;
+
+namespace Analytics.Actors.Node.Hosting.Diagnostics;
+
+/// <summary>The open dead letters of the calls of one module or batch handler in the whole cluster, with the commands that restore their results.</summary>
+/// <param name="Groups">One group per reason.</param>
+internal sealed record FailedCallTotals(string Module, IReadOnlyList<CallGroupRow> Groups)
+{
+    public long Calls => Groups.Sum(group => group.Calls);
+
+    /// <summary>Omits the modules that have only skipped calls while a dependency has failed calls, whose command also restores them.</summary>
+    public static List<FailedCallTotals> Of(IEnumerable<CallGroupRow> groups, PipelineConfiguration pipeline)
+    {
+        var all = groups.GroupBy(group => ModuleOf(group.Example, pipeline), (module, own) => new FailedCallTotals(module, [.. own])).ToList();
+        var dependents = all.SelectMany(totals => totals.Affected(pipeline).Skip(1)).Select(module => module.Name).ToHashSet(StringComparer.Ordinal);
+        return all.FindAll(totals => !dependents.Contains(totals.Module) || totals.Groups is not [{ Example.Reason.Code: DeadLetter.CallSkipped }]);
+    }
+
+    public static string ModuleOf(DeadLetter deadLetter, PipelineConfiguration pipeline) => deadLetter.Call?.Module
+        ?? $"{pipeline.Modules.Values.FirstOrDefault(module => module.OutputTopic == deadLetter.Source.Topic)?.Name ?? deadLetter.Source.Topic}.handler";
+
+    /// <param name="isFinal">False if the number is still growing.</param>
+    /// <param name="offersRecompute">True to name <c>recompute</c> even if a replay can restore all results.</param>
+    public string Describe(PipelineConfiguration pipeline, bool isFinal = true, bool offersRecompute = false)
+    {
+        var (fromMs, toMs) = (Groups.Min(group => group.FromMs), Groups.Max(group => group.ToMs));
+        var ending = Find(DeadLetter.CallSkipped) is null ? "failed" : "failed or had no input";
+        var text = $"{Calls} {(Calls == 1 ? "call" : "calls")} {ending}{(isFinal ? "" : " so far")}, for the records from {Time(fromMs)} to {Time(toMs)}.";
+        if (Find(DeadLetter.HandlerFailed) is not null)
+            return $"{text} To restore the uploads, run: analytics dead-letters replay --reason {DeadLetter.HandlerFailed}";
+        if (Affected(pipeline) is not [_, ..] affected)
+            return $"{text} The module is not enabled. Enable it, or run: analytics dead-letters discard --module {Module}";
+        if (Groups is [{ Example.Reason.Code: DeadLetter.CallsDropped }])
+            return $"{text} Their inputs were dropped. To restore the results, run: {Recompute(affected, fromMs, toMs)}";
+        text += $" To restore the results, run: analytics dead-letters replay --module {Module}"
+            + (affected.Exists(module => module.Handler is not null) ? " --with-handler" : "");
+        if (Find(DeadLetter.CallsDropped) is { } dropped)
+            return $"{text}; for the {dropped.Calls} calls whose inputs were dropped, run: {Recompute(affected, dropped.FromMs, dropped.ToMs)}";
+        return offersRecompute ? $"{text}; or, if their inputs were wrong, run: {Recompute(affected, fromMs, toMs)}" : text;
+    }
+
+    private static string Recompute(List<ModuleConfiguration> affected, long fromMs, long toMs) => string.Join("; ", affected.Select((module, index) =>
+        $"analytics recompute --module {module.Name} --since {Time(fromMs)} "
+        + $"--until {Time(toMs + 1_000 + DelayMs(affected[0]) + (index == 0 ? 0 : DelayMs(module)))}"
+        + (module.Handler is null ? " --publish" : " --publish --with-handler")));
+
+    // The option --until excludes the uploads that follow their last record by more than this.
+    private static long DelayMs(ModuleConfiguration module) =>
+        (module is { OnIncomplete: IncompletePolicy.Call, Topics.Count: > 1 } ? module.IncompleteDelayMs : 0)
+        + (module.Batch.Kind == BatchKind.Window ? module.Batch.LengthMs + module.Batch.LatenessMs + module.Batch.DeadlineMs : 0);
+
+    private static string Time(long ms) => DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(ms, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()))
+        .ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
+
+    private CallGroupRow? Find(string reason) => Groups.FirstOrDefault(group => group.Example.Reason.Code == reason);
+
+    // The module and its dependents.
+    private List<ModuleConfiguration> Affected(PipelineConfiguration pipeline) =>
+        pipeline.Modules.TryGetValue(Module, out var module) ? [.. pipeline.Plans.Of([module]).Steps.Select(step => step.Module)] : [];
+}

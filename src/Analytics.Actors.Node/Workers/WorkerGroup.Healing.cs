@@ -1,0 +1,82 @@
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Node.Workers.Healing;
+
+namespace Analytics.Actors.Node.Workers;
+
+/// <summary>Replaces the processes that raise errors because of their own state.</summary>
+internal sealed partial class WorkerGroup
+{
+    // A retry does not wait for a process whose call has run this long.
+    private static readonly TimeSpan PassLimit = TimeSpan.FromSeconds(2);
+
+    private readonly Renewal renewal;
+
+    /// <inheritdoc cref="IRenewable.Renew"/>
+    public void Renew()
+    {
+        lock (gate)
+        {
+            // Without a process, or while one starts, the next calls get a new process anyway.
+            if (slots.Count == 0 || slots.Exists(slot => !slot.IsReady || slot.TrialCalls is not null) || !renewal.TryBegin()) return;
+            Begin(Renewal.TrialCalls);
+            StartTimer();
+        }
+    }
+
+    private void Assess(WorkerSlot slot, WorkerCall call, bool isSuccess)
+    {
+        if (!isSuccess)
+        {
+            if (!call.Call.IsReplay && slot.DrainingSince is null) Blame(slot, call.Call);
+            return;
+        }
+
+        var isCandidate = slot is { TrialCalls: not null, DrainingSince: null };
+        slot.TrialCalls = null;
+        slot.Health.Succeeded();
+        foreach (var other in slots)
+        {
+            if (other == slot || other.DrainingSince is not null) continue;
+            // Either the candidate replaces the old processes, or they work again and it is not needed.
+            if (isCandidate || other.TrialCalls is not null) Drain(other);
+            if (other.Health.Errors == 0) continue;
+            if (call.Group is null) other.Health.SucceededElsewhere(call.Call);
+            else foreach (var succeeded in call.Group.Calls) other.Health.SucceededElsewhere(succeeded.Call);
+        }
+
+        if (!isCandidate) return;
+        renewal.Succeeded();
+        log.Renewed(slot.Worker.ProcessId);
+    }
+
+    private void Blame(WorkerSlot slot, ModuleCall call)
+    {
+        if (slot.TrialCalls is not null)
+        {
+            if (--slot.TrialCalls == 0) Drain(slot);
+        }
+        else if (slot.Health.Failed(call) && HasWorkingProcess(TimeSpan.MaxValue) && slots.TrueForAll(other => other.IsReady) && renewal.TryBegin())
+        {
+            log.Broken(slot.Worker.ProcessId, slot.Health.Errors);
+            Drain(slot);
+        }
+    }
+
+    // Returns the process for the next call, or null if the call must wait.
+    private WorkerSlot? SelectFor(ModuleCall? call)
+    {
+        WorkerSlot? best = null;
+        foreach (var slot in slots)
+        {
+            if (slot.Calls.Count >= slot.MaxCalls) continue;
+            if (slot.TrialCalls is not null) return slot;
+            if (call is not null && slot.Health.ShouldPass(call) && HasWorkingProcess(PassLimit)) continue;
+            if (best is null || (slot.Calls.Count, slot.Health.Errors).CompareTo((best.Calls.Count, best.Health.Errors)) < 0) best = slot;
+        }
+
+        return best;
+    }
+
+    private bool HasWorkingProcess(TimeSpan busyMax) =>
+        slots.Exists(slot => IsOpen(slot) && slot.Health.Errors == 0 && (slot.Calls is [] || slot.Calls[0].Elapsed(time) < busyMax));
+}

@@ -1,0 +1,94 @@
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Node.Workers;
+
+namespace Analytics.Actors.Tests.Node.Workers;
+
+// The replacement of processes that fail because of their own state.
+public sealed partial class WorkerGroupTests
+{
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_candidate_replaces_the_old_process_only_if_one_of_two_calls_succeeds(bool succeeds)
+    {
+        StartReady();
+        group!.Renew();
+        workers[1].Ready();
+        Call("a");
+        workers[1].Raise("a", "bad input");
+        Call("b");
+        if (succeeds) workers[1].Complete("b");
+        else workers[1].Raise("b", "down");
+        (workers[0].HasEnd, workers[1].HasEnd).ShouldBe((succeeds, !succeeds));
+    }
+
+    [Fact]
+    public void A_candidate_that_cannot_load_leaves_the_module_running_and_a_slow_load_delays_the_next()
+    {
+        StartReady();
+        group!.Renew();
+        Pass(TimeSpan.FromSeconds(20));
+        workers[1].End("connection refused");
+        Pass(TimeSpan.FromSeconds(79));
+        group.Renew();
+        (workers.Count, group.Status.Failure).ShouldBe((2, null));
+        Pass(TimeSpan.FromSeconds(2));
+        group.Renew();
+        Call("a");
+        workers[0].Complete("a");
+        (workers[0].HasEnd, workers[2].HasEnd).ShouldBe((false, true));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_process_retires_if_its_failed_calls_succeed_in_another_one(bool isBroken)
+    {
+        StartReady(processes: 2);
+        Call("busy", "a");
+        Pass(TimeSpan.FromMilliseconds(200));
+        workers[1].Ready();
+        Call("b", "c", "d");
+        foreach (var station in (string[])["a", "b", "c", "d"]) workers[1].Raise(station, "error");
+        var running = "busy";
+        foreach (var station in isBroken ? ["a", "b", "c", "d"] : (string[])["w", "x", "y", "z"])
+        {
+            group!.Enqueue([NewCall(station, new CallId { Attempt = 2 }) with { HasWorked = true }], (_, _) => { });
+            workers[1].Calls.ShouldBeEmpty("a retry waits for the process that works");
+            workers[0].Complete(running);
+            running = station;
+        }
+
+        Call("e");
+        workers[1].Raise("e", "error");
+        workers[1].HasEnd.ShouldBe(isBroken);
+    }
+
+    [Theory]
+    [InlineData(1, WorkerExit.Killed)]
+    [InlineData(8, WorkerExit.Own)]
+    internal void Inputs_that_kill_their_process_fail_no_other_call(int count, WorkerExit exit)
+    {
+        StartReady();
+        Call([.. Enumerable.Range(0, count).Select(number => $"fatal{number}")]);
+        CallOutcomeKind? innocent = null;
+        group!.Enqueue([NewCall("good") with { HasWorked = true }], (_, report) => innocent = report.Outcome?.Kind);
+        while (innocent is null)
+        {
+            if (!workers[^1].IsReady) workers[^1].Ready();
+            if (workers[^1].Calls[0] == "good") workers[^1].Complete("good");
+            else workers[^1].End("killed", exit);
+        }
+
+        innocent.ShouldBe(CallOutcomeKind.Result);
+    }
+
+    private void StartReady(int processes = 1)
+    {
+        Start(processes, threads: 1);
+        Call("first");
+        workers[0].Ready();
+        Pass(TimeSpan.FromSeconds(1));
+        workers[0].Complete("first");
+    }
+}
