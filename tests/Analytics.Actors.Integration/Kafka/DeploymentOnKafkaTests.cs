@@ -116,6 +116,47 @@ public sealed class DeploymentOnKafkaTests(SharedKafka kafka) : IAsyncLifetime
         (await RequireWholeUploadsAsync()).ShouldBe("first");
     }
 
+    [RealKafkaFact]
+    public async Task A_version_that_fails_for_a_fifth_of_the_stations_is_fixed_and_replayed_across_a_crash()
+    {
+        // Three failures in a row could otherwise cause an automatic rollback.
+        await File.WriteAllTextAsync(project.File("pipeline.json"), Pipeline.Replace("\"callTimeout\": \"5s\"", "\"retries\": 0, \"maxPause\": 0"));
+        await BeginAsync();
+        await DeployAsync("bad", 1, inCall: "assert int(station_id[1:]) % 5");
+        await cluster.FlowsAsync(10);
+        await ending.CancelAsync();
+        await feeding;
+        var count = producer.Acknowledged.Count;
+        await Wait.UntilAsync(() => UploadsOf(Cluster.Guidance).Count == count, Limit, cluster.State);
+
+        // The replay of the last record kills its node once, after the earlier records have been committed.
+        var marker = project.File("crashed");
+        Write("fixed", inCall: $"if data['n'] == {count} and not os.path.exists(r'{marker}'): open(r'{marker}', 'w').close(); os.kill(os.getppid(), 9)");
+        using (var deploy = await StartDeployAsync("--wait", "3")) await deploy.ExitAsync(Limit);
+        await Wait.UntilAsync(
+            async () => (await cluster.Nodes[0].GetAsync("api/v1/deployment"))?.GetProperty("nodes").EnumerateArray()
+                .Count(node => node.GetProperty("version").GetInt32() == 4) == 3,
+            Limit, cluster.State);
+        await ReplayAsync(cluster.Nodes[0], exitCode: 1);
+        await Wait.UntilAsync(() => cluster.Nodes.Any(node => node.Process.HasExited), Limit, cluster.State);
+        var survivors = cluster.Nodes.Where(node => !node.Process.HasExited).ToArray();
+        await cluster.SettledAsync(Limit, survivors);
+        foreach (var node in survivors) await ReplayAsync(node, exitCode: 0);
+
+        var expected = Enumerable.Range(1, count).SelectMany(number => Enumerable.Range(0, Stations).Select(station => $"S{station} {number}")).Order();
+        foreach (var topic in (string[])[Cluster.Evaluation, Cluster.Guidance])
+        {
+            await Wait.UntilAsync(() => UploadsOf(topic).Sum(stations => stations.Count) >= count * Stations, Limit, cluster.State);
+            UploadsOf(topic).SelectMany(stations => stations).Select(one => $"{one!["station_id"]} {one["n"]}").Order().ShouldBe(expected);
+        }
+    }
+
+    private async Task ReplayAsync(Cluster.ClusterNode node, int exitCode)
+    {
+        using var command = AnalyticsProcess.Start(project.Path, ["dead-letters", "replay", "--module", "evaluation_model", "--address", $"{await node.ApiAsync()}"]);
+        (await command.ExitAsync(Limit)).ShouldBe(exitCode, command.State());
+    }
+
     private Cluster.ClusterNode Start(string name) => cluster.StartNode(name, more: $"code.folders={Directory.CreateDirectory(project.File(name)).FullName}");
 
     private async Task BeginAsync(int nodes = 3)
