@@ -99,7 +99,24 @@ tests:
         eval_time: 10m
         exp_alerts:
           - exp_labels: { job: analytics, module: n, severity: page }
-            exp_annotations: { summary: "n fails in every call, and its results are lost", command: analytics modules list }
+            exp_annotations: { summary: "n fails in every call, and its calls become dead letters", command: analytics modules list }
+
+  - name: a fifth of one hourly record fails, and another module has one bad station
+    interval: 1m
+    input_series:
+      - { series: 'data_analysis_calls_total{job="analytics", instance="a", module="m", outcome="result"}', values: 100x9 180x59 280x30 }
+      - { series: 'data_analysis_calls_total{job="analytics", instance="a", module="m", outcome="error"}', values: 0x9 20x90 }
+      - { series: 'data_analysis_calls_total{job="analytics", instance="a", module="n", outcome="nothing"}', values: 0+1000x100 }
+      - { series: 'data_analysis_calls_total{job="analytics", instance="a", module="n", outcome="timeout"}', values: 0+1x100 }
+    alert_rule_test:
+      - alertname: AnalyticsFailedCalls
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { job: analytics, module: m, severity: ticket }
+            exp_annotations: { summary: "More than 1% of the calls of m fail", command: analytics dead-letters list }
+      - alertname: AnalyticsFailedCalls
+        eval_time: 90m
+        exp_alerts: []
 
   - name: a module is rolled back until the next deployment
     interval: 1m

@@ -75,8 +75,19 @@ groups:
         for: 2m
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.module }} fails in every call, and its results are lost"
+          summary: "{{ $labels.module }} fails in every call, and its calls become dead letters"
           command: analytics modules list
+
+      # The range covers one record of hourly data.
+      - alert: AnalyticsFailedCalls
+        expr: >-
+          sum by (job, module) (increase(data_analysis_calls_total{job="analytics", outcome=~"error|timeout"}[70m]))
+          > 0.01 * sum by (job, module) (increase(data_analysis_calls_total{job="analytics"}[70m]))
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "More than 1% of the calls of {{ $labels.module }} fail"
+          command: analytics dead-letters list
 
       - alert: AnalyticsDeadLetters
         expr: >-
