@@ -12,6 +12,9 @@ internal sealed record NodeFiles(KafkaClientOptions Kafka, string Group, int Sha
     /// <inheritdoc cref="BenchOptions.IsExactlyOnce"/>
     public bool IsExactlyOnce { get; init; }
 
+    /// <summary>The value of <c>deadLetters.bytesPerModule</c>, or null for the default.</summary>
+    public long? FailedCallBytes { get; init; }
+
     /// <summary>Writes both files, and returns the path of the configuration.</summary>
     /// <param name="settings">Sections that replace the defaults. Without <c>store</c>, the node uses a SQLite file in the folder.</param>
     public async Task<string> WriteAsync(string folder, JsonObject? settings, CancellationToken cancellation)
@@ -36,6 +39,7 @@ internal sealed record NodeFiles(KafkaClientOptions Kafka, string Group, int Sha
         };
         // The program under test may be an earlier release, which would refuse the key.
         if (IsExactlyOnce) configuration["kafka"]!["exactlyOnce"] = true;
+        if (FailedCallBytes is { } bytes) configuration["deadLetters"] = new JsonObject { ["bytesPerModule"] = bytes };
         if (CodeFolder is not null) configuration["code"] = new JsonObject { ["folders"] = new JsonArray(CodeFolder) };
         foreach (var (name, value) in settings ?? []) configuration[name] = value?.DeepClone();
         var file = Path.Combine(folder, "node.json");

@@ -173,7 +173,7 @@ internal sealed class OutageScenario : IBenchScenario
             throw new BenchFailedException($"Only {results} calls have had a result.");
     }
 
-    private static async Task AwaitAsync(string what, Func<Task<bool>> isDone, CancellationToken cancellation)
+    internal static async Task AwaitAsync(string what, Func<Task<bool>> isDone, CancellationToken cancellation)
     {
         for (var waited = Stopwatch.StartNew(); !await isDone().ConfigureAwait(false); await Task.Delay(Poll, cancellation).ConfigureAwait(false))
             if (waited.Elapsed > WaitLimit) throw new BenchFailedException($"The node did not reach {what} within {WaitLimit.TotalMinutes:0} minutes.");
