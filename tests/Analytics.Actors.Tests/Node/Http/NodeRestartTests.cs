@@ -93,11 +93,12 @@ public sealed class NodeRestartTests : IDisposable
         for (var station = 0; station < 12; station++) await platform.SendAsync("METERS", $$"""[{"stationId": "S{{station}}", "value": 1}]""");
         await platform.SendAsync("METERS", "no JSON");
         JsonNode health = new JsonObject();
-        await node.WaitUntilAsync("both are told", async () => (health = (await node.GetAsync("/health")).Body)["notes"]!.AsArray().Count == 2);
+        await node.WaitUntilAsync("all notes appear", async () => (health = (await node.GetAsync("/health")).Body)["notes"]!.AsArray().Count == 3);
         health["status"]!.ToString().ShouldBe("healthy");
-        health["notes"]![0]!.ToString().ShouldMatch(
+        health["notes"]![0]!.ToString().ShouldMatch("^Module m: [0-9]+ calls? failed, .* run: analytics dead-letters replay --module m$");
+        health["notes"]![1]!.ToString().ShouldMatch(
             "^Module m failed in its last call for .*S[0-9]+.*\\. Latest: .*no model \\(NodeRestartTests.cs:[0-9]+\\)\\. Run: analytics station S[0-9]+ why$");
-        health["notes"]![1]!.ToString().ShouldMatch("^A dead letter was created [0-9]+ s ago\\. Run: analytics dead-letters list$");
+        health["notes"]![2]!.ToString().ShouldMatch("^A dead letter was created [0-9]+ s ago\\. Run: analytics dead-letters list$");
     }
 
     private LiveNode NewNode(EmbeddedBroker broker) => new(broker, folder.FullName, LiveNode.Meters, new TestModule("m", (_, _) => ModuleResult.Nothing));
