@@ -52,9 +52,11 @@ public sealed partial class VectorizedProperties
 
     private static List<string> Uploads(ModuleFolder folder, int seed, string keys)
     {
+        // Only single calls have retry jitter, which changes the time of an upload. The jitter of 1 ms rounds to 0.
         var pipeline = PipelineReader.Read(Encoding.UTF8.GetBytes($$"""
             { "topics": { "T": { "envelope": "list", "fields": ["value"] }, "MODULE-OUTPUT-A": {} },
-              "modules": { "a": { "topics": ["T"], "retries": 1, {{keys}} }, "b": { "topics": ["T", "MODULE-OUTPUT-A"], {{keys}} } } }
+              "modules": { "a": { "topics": ["T"], "retries": 1, "retryDelay": "1ms", {{keys}} },
+                           "b": { "topics": ["T", "MODULE-OUTPUT-A"], "retryDelay": "1ms", {{keys}} } } }
             """), "test");
         var configuration = pipeline.Configuration.ShouldNotBeNull(string.Join('\n', pipeline.Problems));
         var (observer, random) = (new Observer(folder.Loader.Use(configuration)), new Random(seed));
