@@ -25,7 +25,7 @@ internal static class OutageSimulator
         var faults = isStrict ? Faults.None : new Faults
         {
             CrashAtEffect = drawn.CrashAtEffect / 8, RebalanceEveryMs = 3 * drawn.RebalanceEveryMs, LoseSilently = drawn.LoseSilently,
-            ApplyEveryMs = 3 * drawn.ApplyEveryMs, StallEveryMs = 3 * drawn.StallEveryMs, CommitFails = drawn.CommitFails / 4, LoadSlow = drawn.LoadSlow,
+            ApplyEveryMs = 3 * drawn.ApplyEveryMs, StallEveryMs = drawn.StallEveryMs, CommitFails = drawn.CommitFails / 4, LoadSlow = drawn.LoadSlow,
             MessageLost = drawn.MessageLost / 2, MessageTwice = drawn.MessageTwice, SendTwice = drawn.SendTwice, ClockSkewMs = drawn.ClockSkewMs,
         };
         var workload = new OutageWorkload(world, scenario.Shards, isStrict, isOverlong, isIrregular);
