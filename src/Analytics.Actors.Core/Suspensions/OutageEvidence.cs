@@ -54,15 +54,17 @@ internal sealed class OutageEvidence(string module, string node, ISupervisorHost
     public void Receive(FailureEvidence evidence, long nowMs) => others[evidence.Node] = (evidence.Stations, nowMs);
 
     /// <param name="repeats">True to send the count again before it expires.</param>
-    public void Share(bool repeats, long nowMs)
+    /// <param name="unrefuted">The stations whose failures have been followed only by successes for older records.</param>
+    public void Share(bool repeats, int unrefuted, long nowMs)
     {
-        if (DueMs <= nowMs || Count < shared.Count)
+        var count = Math.Max(Count, unrefuted);
+        if (DueMs <= nowMs || count < shared.Count)
         {
-            shared = (Count, nowMs);
-            host.Post(new EvidenceCounted(Messenger, new FailureEvidence { Node = node, Module = module, Stations = Count }));
+            shared = (count, nowMs);
+            host.Post(new EvidenceCounted(Messenger, new FailureEvidence { Node = node, Module = module, Stations = count }));
         }
 
-        if (Count != shared.Count) DueMs = Math.Min(DueMs ?? long.MaxValue, nowMs + ShareDelayMs);
-        else DueMs = repeats && Count > 0 ? shared.TimeMs + ShareEveryMs : null;
+        if (count != shared.Count) DueMs = Math.Min(DueMs ?? long.MaxValue, nowMs + ShareDelayMs);
+        else DueMs = repeats && count > 0 ? shared.TimeMs + ShareEveryMs : null;
     }
 }

@@ -144,7 +144,7 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
         if (suspension?.Poll(module!.MaxPauseMs, nowMs) is { } end) Resume(end, nowMs);
         if (suspension is null && (evidence.Count > 0 || calls.Withheld.Count > 0)) Judge(nowMs);
         if (state == CircuitState.Open && probes.IsRunning) Raise(CircuitEvent.ProbeStarted, nowMs);
-        evidence.Share(repeats: suspension is not null || calls.Withheld.Count > 0, nowMs);
+        evidence.Share(repeats: suspension is not null || calls.Withheld.Count > 0, calls.Withheld.Count > 0 ? CountUnrefuted(nowMs) : 0, nowMs);
 
         var dueMs = suspension?.DueMs ?? VerifiedByMs ?? (calls.Withheld.Count > 0 && lingerUntilMs > nowMs ? lingerUntilMs : null);
         if (DueTimes.Earlier(dueMs, evidence.DueMs) is { } earliestMs) host.WakeAt(earliestMs);
@@ -209,6 +209,9 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
 
     private bool AwaitsNewerRecord(Failure failure, long nowMs) => failure.Call.HasWorked && !probes.HasSucceededFor(failure.Call.PlausibleRecordMs)
         && nowMs - failure.StartedMs < PatienceMs + failure.Outcome.DurationMs;
+
+    private int CountUnrefuted(long nowMs) =>
+        calls.Withheld.Take(ManyFailures).Where(failure => AwaitsNewerRecord(failure, nowMs)).Take(OutageEvidence.StationsNeeded).Count();
 
     private void Succeeded(ModuleCall call, long startedMs, long nowMs)
     {

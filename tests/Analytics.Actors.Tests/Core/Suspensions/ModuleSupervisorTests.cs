@@ -135,6 +135,16 @@ public class ModuleSupervisorTests
     }
 
     [Fact]
+    public void A_success_for_an_older_record_does_not_hide_failures_from_other_nodes()
+    {
+        bench.Fail("a", "b");
+        bench.End(bench.Begin("slow", recordMs: 50), Result("{}"));
+        bench.Advance(500);
+        var (_, evidence) = bench.Messages.OfType<EvidenceCounted>().ShouldHaveSingleItem();
+        evidence.Stations.ShouldBe(2);
+    }
+
+    [Fact]
     public void A_bad_station_that_is_ahead_of_all_others_waits_for_a_minute_at_most()
     {
         bench.Fail("a");
