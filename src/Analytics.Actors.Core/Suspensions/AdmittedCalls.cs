@@ -94,5 +94,8 @@ internal enum Excuse { None, Outage, OldCode }
 /// <param name="Releases">False for a timed-out call whose code is still running.</param>
 internal sealed record Failure(ModuleCall Call, CallOutcome Outcome, bool Releases, long StartedMs)
 {
+    /// <summary>True for a repeated call that has failed while only older records succeeded. It runs again once its record succeeds.</summary>
+    public bool IsPremature { get; init; }
+
     public bool IsFinal => Outcome.Kind != CallOutcomeKind.Deferred && !Stations.AttemptPolicy.IsRetried(Call.Module, Call.Id.Attempt, Outcome);
 }

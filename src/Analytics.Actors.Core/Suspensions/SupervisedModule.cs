@@ -180,14 +180,14 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
         var call = failure.Call;
         lastFailure = failure.Outcome;
         // While older records still succeed, the same failures would suspend the module again after each probe.
-        var isKnown = call.IsRepeat && nowMs - lastSuccess?.EndMs < LingerMs && AwaitsNewerRecord(failure, nowMs);
-        if (isKnown) lingerUntilMs = Math.Max(lingerUntilMs, lastSuccess!.Value.EndMs + LingerMs);
+        var isPremature = call.IsRepeat && nowMs - lastSuccess?.EndMs < LingerMs && AwaitsNewerRecord(failure, nowMs);
+        if (isPremature) lingerUntilMs = Math.Max(lingerUntilMs, lastSuccess!.Value.EndMs + LingerMs);
         else AddEvidence(call, nowMs);
         if (suspension is null && MaySuspend && failure.Outcome.IsUnloadable) Trip(blamesCode: true, nowMs);
         // No other call runs beside an isolated one, so no evidence can arrive. Its repetition is an ordinary call.
         if (suspension is not null || (MaySuspend && call is { IsIsolated: true, HasWorked: true })) calls.Defer(failure);
         else if (!failure.IsFinal) calls.Post(failure);
-        else if (MaySuspend) calls.Withhold(failure);
+        else if (MaySuspend) calls.Withhold(failure with { IsPremature = isPremature });
         else Settle(failure, isUndecided: false, nowMs);
     }
 
@@ -241,7 +241,8 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
     // An undecided call is repeated once.
     private void Settle(Failure failure, bool isUndecided, long nowMs)
     {
-        if (isUndecided && MaySuspend && failure.Call is { HasWorked: true, IsRepeat: false })
+        var isOutdated = failure.IsPremature && probes.HasSucceededFor(failure.Call.PlausibleRecordMs);
+        if (MaySuspend && (isOutdated || (isUndecided && failure.Call is { HasWorked: true, IsRepeat: false })))
         {
             calls.Defer(failure);
             return;

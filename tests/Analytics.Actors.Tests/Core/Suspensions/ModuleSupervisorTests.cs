@@ -145,6 +145,19 @@ public class ModuleSupervisorTests
     }
 
     [Fact]
+    public void A_call_that_was_repeated_before_the_end_of_an_outage_runs_once_more()
+    {
+        bench.End(bench.Begin("slow", recordMs: 50), Result("{}"));
+        foreach (var expected in (string[])["a Deferred", "a Error"])
+        {
+            bench.End(bench.Begin("a", isRepeat: true), Error("down"));
+            bench.Advance(500);
+            bench.End(bench.Begin("slow"), Result("{}"));
+            bench.Outcomes[^2].ShouldBe(expected);
+        }
+    }
+
+    [Fact]
     public void A_bad_station_that_is_ahead_of_all_others_waits_for_a_minute_at_most()
     {
         bench.Fail("a");

@@ -56,9 +56,9 @@ internal sealed class SupervisorBench : ISupervisorHost
         return new ModuleCall(id, module, new ModuleInput(station, Math.Min(recordMs, 1_000), [], NoTopics)) { RecordMs = recordMs, HasWorked = hasWorked };
     }
 
-    public ModuleCall Begin(string station, long recordMs = 100, bool hasWorked = true)
+    public ModuleCall Begin(string station, long recordMs = 100, bool hasWorked = true, bool isRepeat = false)
     {
-        var call = NewCall(station, recordMs, hasWorked);
+        var call = NewCall(station, recordMs, hasWorked) with { IsRepeat = isRepeat };
         Supervisor["m"].Admit(call).ShouldBeTrue();
         return call;
     }
