@@ -501,7 +501,7 @@ internal sealed class Shard
             Shard = Id,
             Epoch = Epoch,
             Number = CheckpointNumber,
-            ShardState = settings.HasStore ? recovery.Save() : [],
+            ShardState = settings.HasStore ? recovery.Save(nowMs) : [],
             Entities = entities,
             Positions = cursors.TakeChanged(),
             DedupOffsets = DedupOffsets.TakeChanged(),

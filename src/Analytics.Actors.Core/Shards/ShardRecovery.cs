@@ -29,7 +29,7 @@ internal sealed class ShardRecovery(
         var state = ShardState.Parser.ParseFrom(recovered.ShardState);
         calls.NextTriggerId = Math.Max(1, state.NextTrigger);
         calls.Modules.Worked.AddRange(state.WorkedModules.Intersect(pipeline.Callables.Select(module => module.Name)));
-        suspensions.Restore(state.Delayed);
+        suspensions.Restore(state.Delayed, nowMs);
         deduplicator.MissingRecords = state.MissingRecords;
         batches.LateOutcomes = state.LateOutcomes;
         outputs.DeadLetters.Restore(state);
@@ -65,11 +65,11 @@ internal sealed class ShardRecovery(
     /// <summary>
     /// Serializes a <see cref="ShardState"/>. Every checkpoint contains one, so its many destinations are written without message objects.
     /// </summary>
-    public byte[] Save()
+    public byte[] Save(long nowMs)
     {
         writer.Number(ShardState.ReplayedResultsFieldNumber, outputs.DeadLetters.ReplayedResults);
         writer.Number(ShardState.FailedWindowMsFieldNumber, outputs.DeadLetters.FailedWindowMs);
-        Write(ShardState.DelayedFieldNumber, suspensions.Save());
+        Write(ShardState.DelayedFieldNumber, suspensions.Save(nowMs));
         for (var index = calls.Modules.Worked.Count - 1; index >= 0; index--) writer.Text(ShardState.WorkedModulesFieldNumber, calls.Modules.Worked[index]);
         Write(ShardState.MergedChannelsFieldNumber, outputs.Channels.All);
         writer.Number(ShardState.LookupDigestFieldNumber, stations.Scan.SavedLookupDigest);

@@ -23,6 +23,10 @@ public class SimulatorTests
         Simulator.Run(seed + 1, PlantedBug.None, null).TraceHash.ShouldNotBe(first.TraceHash);
     }
 
+    [Fact, Trait("Tier", "Gate")]
+    public void A_takeover_just_after_an_outage_splits_no_batch() =>
+        OutageSimulator.Run(400_859, PlantedBug.None, null, keepsHistory: false).Findings.ShouldBeEmpty();
+
     public static TheoryData<int> TortureSeeds => [.. Enumerable.Range(1, TestSeed.Scaled(1))];
 
     [Theory]

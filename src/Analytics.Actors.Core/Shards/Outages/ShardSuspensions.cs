@@ -53,13 +53,30 @@ internal sealed class ShardSuspensions(
     /// <summary>Returns true if an outage delays the module's outcomes, or has just done so.</summary>
     public bool Delays(string module, long nowMs) => HasUnreadRecords || standings.Delayed.Contains(module) || nowMs < delayedUntilMs.GetValueOrDefault(module);
 
-    public void Restore(IEnumerable<DelayedModules> stored) => recovering.UnionWith(
-        stored.Where(entry => entry.Shard == outputs.Shard.Value && !entry.IsEnding).SelectMany(entry => entry.Modules).Where(name => Find(name) is not null));
+    public void Restore(IEnumerable<DelayedModules> stored, long nowMs)
+    {
+        foreach (var entry in stored.Where(entry => entry.Shard == outputs.Shard.Value))
+        {
+            foreach (var module in entry.Modules.Where(name => Find(name) is not null))
+            {
+                delayedUntilMs[module] = nowMs + GraceMs;
+                if (!entry.IsEnding) recovering.Add(module);
+            }
+        }
+    }
 
-    public IEnumerable<DelayedModules> Save()
+    public IEnumerable<DelayedModules> Save(long nowMs)
     {
         IsDirty = false;
-        return standings.Delayed.Count == 0 ? [] : [new DelayedModules { Shard = outputs.Shard.Value, Modules = { standings.Delayed } }];
+        foreach (var (module, untilMs) in delayedUntilMs)
+            if (untilMs <= nowMs) delayedUntilMs.Remove(module);
+        if (standings.Delayed.Count + delayedUntilMs.Count == 0) return [];
+        DelayedModules[] entries =
+        [
+            new() { Shard = outputs.Shard.Value, Modules = { standings.Delayed } },
+            new() { Shard = outputs.Shard.Value, Modules = { delayedUntilMs.Keys.Except(standings.Delayed) }, IsEnding = true },
+        ];
+        return entries.Where(entry => entry.Modules.Count > 0);
     }
 
     /// <summary>Continues to catch up where the previous owner has stopped.</summary>
