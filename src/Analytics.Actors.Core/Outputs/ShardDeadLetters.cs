@@ -45,7 +45,7 @@ internal sealed class ShardDeadLetters(ShardId shard, ShardSettings settings)
     /// <summary>The start of the newest window that has had a failed call, or 0. The results of later windows supersede nothing.</summary>
     public long FailedWindowMs { get; set; }
 
-    /// <summary>The number of results that this shard has uploaded for replays.</summary>
+    /// <summary>The number of revisions that this shard has reserved for replays.</summary>
     public long ReplayedResults { get; set; }
 
     internal void Restore(ShardState state)

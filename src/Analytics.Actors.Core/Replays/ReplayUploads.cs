@@ -17,8 +17,12 @@ internal sealed class ReplayUploads(ModuleConfiguration module, ShardOutputs out
 
     private const int Revisions = 1_000_000_000;
 
+    // The command recompute continues after the highest revision in the topic, and the nodes do not learn of it.
+    private const int RevisionsForRecompute = 1_000;
+
     public void Add(IReadOnlyList<ReplayedCall> calls, string by)
     {
+        if (calls.Any(call => call.Outcome.Kind == CallOutcomeKind.Result)) ReserveRevisions(RevisionsForRecompute);
         List<(PendingBatch Batch, ReplayedCall Call)> members = [];
         foreach (var call in calls.OrderBy(call => call.DeadLetter.TimeMs).ThenBy(call => call.DeadLetter.Id))
         {

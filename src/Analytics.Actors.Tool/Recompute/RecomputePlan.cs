@@ -1,4 +1,5 @@
 using System.Collections;
+using System.Globalization;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Kafka;
 
@@ -38,6 +39,9 @@ internal sealed class RecomputePlan
         var highest = BatchRevision.LiveMax;
         foreach (var fetched in existing)
         {
+            // The payload of a replay has its revision only in this header.
+            if (int.TryParse(fetched.Header(Header.Revision), CultureInfo.InvariantCulture, out var revision) && revision < RevisionMax)
+                highest = Math.Max(highest, revision);
             if (PayloadMark.Parse(fetched.Header(PayloadMark.Header)) is { } mark && fetched.Header(Header.Batch) is { } batch)
             {
                 if (mark.Revision < RevisionMax) highest = Math.Max(highest, mark.Revision);

@@ -40,12 +40,12 @@ public class FailedCallTests
         node.Send(Replay(node, "m", input => input["stationId"]!.ToString() == "S5" ? Error("still bad") : Echo(input)));
 
         node.Uploads("m").Select(upload => $"{upload["batch_id"]} {upload["station_count"]} {upload["failed"]![0]} {upload["revision"]} {upload["recomputed"]}")
-            .ShouldBe(["METERS:0:0 4 S5 1000001 true", "METERS:0:1 4 S5 1000006 true"]);
+            .ShouldBe(["METERS:0:0 4 S5 1001001 true", "METERS:0:1 4 S5 1001006 true"]);
         Open(node, "m").Select(call => call.DeadLetter.Reason.Detail).ShouldBe(["m: still bad", "m: still bad"]);
         node.Checkpoints.SelectMany(checkpoint => checkpoint.Entities).ShouldBeEmpty();
         node.Restart();
         Replay(node, "m", Echo);
-        ((int)node.Uploads("m")[2]["revision"]!).ShouldBeGreaterThan(1_000_006);
+        ((int)node.Uploads("m")[2]["revision"]!).ShouldBeGreaterThan(1_002_006, "recompute may have used the next numbers");
     }
 
     [Fact]

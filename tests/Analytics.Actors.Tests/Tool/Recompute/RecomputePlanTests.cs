@@ -31,4 +31,12 @@ public sealed class RecomputePlanTests
         static byte[] Upload(string results, int revision) =>
             Encoding.UTF8.GetBytes($$"""{"batch_id":"b","module":"m","stations":[{{results}}],"revision":{{revision}}}""");
     }
+
+    [Fact]
+    public void The_revision_is_above_that_of_a_replayed_payload()
+    {
+        using var uploads = SpooledUpload.NewSpool();
+        var payload = new FetchedRecord(new(default, 0, 0, "[]"u8.ToArray()), [new("aa-revision", "1001001"u8.ToArray())]);
+        RecomputePlan.Of("m", uploads, [payload], withHandler: true).Revision.ShouldBe(1_001_002);
+    }
 }
