@@ -412,13 +412,14 @@ internal static class Migrations
                 ALTER TABLE dead_letter ADD COLUMN causes Name NOT NULL DEFAULT '';
                 ALTER TABLE dead_letter ADD COLUMN error_hash Long NOT NULL DEFAULT 0;
                 ALTER TABLE dead_letter ADD COLUMN calls Long NOT NULL DEFAULT 1;
-                ALTER TABLE dead_letter ADD COLUMN is_superseded Boolean NOT NULL DEFAULT false;
+                ALTER TABLE dead_letter ADD COLUMN windows Name NOT NULL DEFAULT '';
+                ALTER TABLE dead_letter ADD COLUMN window_ms Long NOT NULL DEFAULT 0;
                 ALTER TABLE dead_letter ADD COLUMN output Bytes;
 
                 CREATE INDEX dead_letter_log ON dead_letter (shard, module, coalesce(used, number));
                 CREATE INDEX dead_letter_open_call ON dead_letter (module, record_timestamp_ms, batch, shard, number)
                     WHERE state = 1 AND (module <> '' OR reason = 'handler-failed');
-                CREATE INDEX dead_letter_batch ON dead_letter (station, module, batch) WHERE module <> '' AND NOT is_superseded;
+                CREATE INDEX dead_letter_window ON dead_letter (station, module, window_ms) WHERE state = 1 AND windows <> '';
                 CREATE INDEX IF NOT EXISTS dead_letter_open_record ON dead_letter (station) WHERE state = 1 AND form <> 0;
                 """),
     ];

@@ -119,8 +119,14 @@ internal sealed record CallsForgotten(string Station) : FailedCallChange;
 /// <summary>Replaces the error of an open dead letter.</summary>
 internal sealed record CallFailedAgain(DeadLetterId Id, string Station, string Detail, string Version) : FailedCallChange;
 
-/// <summary>Sets <see cref="CallDetails.IsSuperseded"/> up to an id. The time applies to the rows that another shard wrote before a resharding.</summary>
-internal sealed record CallsSuperseded(string Station, string Module, string Batch, DeadLetterId UpTo, long UpToMs) : FailedCallChange;
+/// <summary>Removes a window from the <see cref="CallDetails.Windows"/> of the open calls up to an id.</summary>
+/// <param name="NewestWindowMs">No such call has a newer window. This bounds the search.</param>
+/// <param name="UpToMs">Replaces the id for the rows that another shard wrote before a resharding.</param>
+internal sealed record CallsSuperseded(string Station, string Module, ResultWindow Window, long NewestWindowMs, DeadLetterId UpTo, long UpToMs)
+    : FailedCallChange;
+
+/// <summary>A window batch or an event-time window. In both, a station's newer result replaces its earlier one.</summary>
+internal readonly record struct ResultWindow(string Id, long StartMs);
 
 /// <summary>
 /// Selects a shard's expired dead letters: all but the newest ones, and those older than a time. One checkpoint deletes a limited count of each kind,

@@ -18,14 +18,18 @@ internal sealed partial record CallDetails(string Module, string Batch, string V
     /// <summary>The number of calls. It exceeds 1 only for <see cref="DeadLetter.CallsDropped"/>.</summary>
     public long Count { get; init; } = 1;
 
-    /// <summary>True if a later call has a result for the same window, which a replay must not replace.</summary>
-    public bool IsSuperseded { get; init; }
+    /// <summary>The ids of the call's windows, except those with the result of a later call, which a replay must not replace.</summary>
+    public IReadOnlyList<string> Windows { get; init; } = [];
+
+    /// <summary>The start of the call's newest window, or 0.</summary>
+    public long WindowMs { get; init; }
 
     /// <summary>After a replay with a result, the <c>CapturedTopic</c> that dependent modules receive. Only a read with payloads sets it.</summary>
     public ReadOnlyMemory<byte> Output { get; init; }
 
     /// <summary>Returns how much of its limit a dead letter uses: bytes for a call, and otherwise one place.</summary>
-    public static long CostOf(DeadLetter deadLetter) => deadLetter.Call is null ? 1 : deadLetter.Length + deadLetter.Reason.Detail.Length + RowBytes;
+    public static long CostOf(DeadLetter deadLetter) => deadLetter.Call is null ? 1
+        : deadLetter.Length + deadLetter.Reason.Detail.Length + deadLetter.Call.Windows.Sum(id => id.Length) + RowBytes;
 
     /// <summary>Returns a hash that is equal for errors that differ only in their station and their numbers.</summary>
     public static long ErrorHashOf(string detail, string station)

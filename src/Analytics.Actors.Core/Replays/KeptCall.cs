@@ -84,7 +84,10 @@ internal sealed class KeptCall
             batches.Add(new PendingBatch($"{dependency.Topic}:replay.{dependency.DeadLetters[^1]}", default, -1));
         var startMs = Module!.Forecast is null ? null : StationForecast.StartOf(Module, new Trigger(0, Module.Name) { Captured = CapturedOf(State) });
         var output = outcome.Kind == CallOutcomeKind.Result ? OutputOf(outcome.Json) : null;
-        return new ReplayedCall(DeadLetter with { Bytes = default }, outcome, batches, SavedFragments.SpanOf(call), call.CapturedMs, startMs, output);
+        return new ReplayedCall(DeadLetter with { Bytes = default }, outcome, batches, SavedFragments.SpanOf(call), call.CapturedMs, startMs, output)
+        {
+            FailedWindowMs = State.FailedWindowMs,
+        };
     }
 
     private static CapturedInput CapturedOf(KeptCallState state) => new(state.Call.CapturedMs, [.. state.Call.Topics.Select(SavedFragments.LoadTopic)]);
@@ -124,4 +127,8 @@ internal sealed class KeptCall
 /// <param name="TimeMs">The time of the original call.</param>
 /// <param name="Output">See <see cref="CallDetails.Output"/>.</param>
 internal sealed record ReplayedCall(
-    DeadLetter DeadLetter, CallOutcome Outcome, IReadOnlyList<PendingBatch> Batches, EventSpan? Span, long TimeMs, long? ForecastStartMs, byte[]? Output);
+    DeadLetter DeadLetter, CallOutcome Outcome, IReadOnlyList<PendingBatch> Batches, EventSpan? Span, long TimeMs, long? ForecastStartMs, byte[]? Output)
+{
+    /// <inheritdoc cref="KeptCallState.FailedWindowMs"/>
+    public long FailedWindowMs { get; init; }
+}

@@ -4,6 +4,7 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Stations.Snapshots;
 using Analytics.Actors.Core.Windows;
 
 namespace Analytics.Actors.Core.Replays;
@@ -27,16 +28,16 @@ internal sealed class ReplayUploads(ModuleConfiguration module, ShardOutputs out
         foreach (var call in calls.OrderBy(call => call.DeadLetter.TimeMs).ThenBy(call => call.DeadLetter.Id))
         {
             if (!UpdateDeadLetter(call, by) || call.Outcome.Kind == CallOutcomeKind.Nothing) continue;
-            var details = call.DeadLetter.Call!;
-            if (details.IsSuperseded && call.Span is not null) continue;
-            members.AddRange(call.Batches.Where(batch => !details.IsSuperseded || batch.BatchId != details.Batch).Select(batch => (batch, call)));
+            var windows = call.DeadLetter.Call!.Windows.ToHashSet(StringComparer.Ordinal);
+            if (windows.Count == 0 && call.Span is not null) continue;
+            members.AddRange(call.Batches.Where(batch => batch.WindowStartMs is null || windows.Contains(batch.BatchId)).Select(batch => (batch, call)));
             if (call is { Batches: [], Outcome.IsSuccess: true }) UploadSingle(call);
         }
 
         // A re-created topic reuses the batch ids of records.
         var batches = members.GroupBy(member => (member.Batch.BatchId, member.Batch.WindowStartMs ?? member.Batch.Source.Incarnation));
-        foreach (var batch in batches.OrderBy(batch => batch.Max(RecordMsOf)))
-            UploadBatch(batch.Key.BatchId, batch.Max(RecordMsOf), batch.Select(member => member.Call));
+        foreach (var (batch, recordMs) in batches.Select(batch => (Batch: batch, RecordMs: batch.Max(RecordMsOf))).OrderBy(one => one.RecordMs))
+            UploadBatch(batch.Key.BatchId, recordMs, batch.Select(member => member.Call));
     }
 
     private static long RecordMsOf((PendingBatch Batch, ReplayedCall Call) member) =>
@@ -54,9 +55,8 @@ internal sealed class ReplayUploads(ModuleConfiguration module, ShardOutputs out
             return true;
         }
 
-        var windows = call.Span is null ? call.Batches.Where(one => one.WindowStartMs is not null).Select(one => one.BatchId) : [deadLetter.Call!.Batch];
-        foreach (var window in call.Outcome.Kind == CallOutcomeKind.Result ? windows : [])
-            outputs.DeadLetters.Change(new CallsSuperseded(deadLetter.Station, module.Name, window, id, deadLetter.TimeMs));
+        foreach (var window in call.Outcome.Kind == CallOutcomeKind.Result ? FailedCalls.WindowsOf(module.Name, call.Span, call.Batches) : default)
+            outputs.DeadLetters.Change(new CallsSuperseded(deadLetter.Station, module.Name, window, call.FailedWindowMs, id, deadLetter.TimeMs));
         return outputs.DeadLetters.Close(deadLetter, DeadLetterState.Replayed, by, nowMs, call.Output);
     }
 

@@ -36,8 +36,8 @@ internal sealed class ModuleQueue(string module) : INamed
     /// <summary>Whether the last call has failed. Null if no call has ended since the station was loaded, unless a failure was stored.</summary>
     public bool? HasFailed { get; set; }
 
-    /// <summary>The start of a window batch in which a result has superseded all failed calls, or 0. Further results need not repeat that.</summary>
-    public long SupersededWindowMs { get; set; }
+    /// <summary>The latest windows in which a result has superseded all failed calls. Further results need not repeat that.</summary>
+    public Queue<string>? SupersededWindows { get; set; }
 
     /// <summary>The module's latest result if no window stores it. It is used only for diagnostics.</summary>
     public ReadOnlyMemory<byte> LastResult { get; set; }

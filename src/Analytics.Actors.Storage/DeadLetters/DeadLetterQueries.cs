@@ -10,10 +10,10 @@ internal static class DeadLetterQueries
     private const string Columns = """
         shard, number, topic, partition, incarnation, record_offset, item_index, station, reason, detail, form,
         record_timestamp_ms, time_ms, length, checksum, replay_of_shard, replay_of_number, state, changed_by, changed_ms,
-        module, batch, version, first_record_ms, causes, calls, is_superseded
+        module, batch, version, first_record_ms, causes, calls, windows, window_ms
         """;
 
-    private const int ColumnCount = 27;
+    private const int ColumnCount = 28;
 
     // The databases use the partial index of open calls only for this wording, and for a state that is no parameter.
     private const string IsCall = $"(module <> '' OR reason = '{DeadLetter.HandlerFailed}')";
@@ -130,7 +130,8 @@ internal static class DeadLetterQueries
             {
                 Causes = CallDetails.ParseIds(row.Text(24).Split(' ', StringSplitOptions.RemoveEmptyEntries)),
                 Count = row.Integer(25),
-                IsSuperseded = row.Boolean(26),
+                Windows = row.Text(26).Split('\n', StringSplitOptions.RemoveEmptyEntries),
+                WindowMs = row.Integer(27),
                 Output = hasPayload && !row.IsNull(ColumnCount + 1) ? row.Blob(ColumnCount + 1) : null,
             },
         },

@@ -83,9 +83,10 @@ partial class MemoryCheckpointStore
             var one = stored.DeadLetter;
             if (change is CallFailedAgain failed && failed.Id == one.Id && stored.State == DeadLetterState.Open)
                 Put(stored with { DeadLetter = one with { Reason = new(DeadLetter.CallFailed, failed.Detail), Call = one.Call! with { Version = failed.Version } } });
-            if (change is CallsSuperseded newer && (newer.Station, newer.Module, newer.Batch) == (one.Station, one.Call!.Module, one.Call.Batch)
+            if (change is CallsSuperseded newer && (newer.Station, newer.Module, DeadLetterState.Open) == (one.Station, one.Call!.Module, stored.State)
+                && one.Call.WindowMs >= newer.Window.StartMs && one.Call.WindowMs <= newer.NewestWindowMs
                 && (stored.Id.Shard == newer.UpTo.Shard ? stored.Id.Number <= newer.UpTo.Number : one.TimeMs <= newer.UpToMs))
-                Put(stored with { DeadLetter = one with { Call = one.Call with { IsSuperseded = true } } });
+                Put(stored with { DeadLetter = one with { Call = one.Call with { Windows = [.. one.Call.Windows.Except([newer.Window.Id])] } } });
         }
     }
 

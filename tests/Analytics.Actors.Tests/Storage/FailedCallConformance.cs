@@ -44,14 +44,15 @@ public abstract partial class CheckpointStoreConformance
             FailedCallsChanged =
             [
                 new CallFailedAgain(new(One, 2), "S2", "other\0error", "v2"), new CallsForgotten("S3"),
-                new CallsSuperseded("S4", "m", "B\0", new(Zero, 0), 4), new CallsSuperseded("S5", "m", "B\0", new(One, 4), 99),
+                new CallsSuperseded("S4", "m", new("A:1", 1), 10, new(Zero, 0), 4), new CallsSuperseded("S5", "m", new("A:1", 1), 10, new(One, 4), 99),
             ],
         });
 
         await RestartAsync();
         var found = await Store.FindDeadLettersAsync([.. Enumerable.Range(1, 5).Reverse().Select(number => new DeadLetterId(One, number))], true, default);
-        found.Select(row => $"{row.Id} {row.State} {row.DeadLetter.Call!.Version} {row.DeadLetter.Call.IsSuperseded} {row.DeadLetter.Call.Output.Length}")
-            .ShouldBe(["1-5 Open v1 False 0", "1-4 Open v1 True 0", "1-2 Open v2 False 0", "1-1 Replayed v1 False 1"]);
+        found.Select(row => $"{row.Id} {row.State} {row.DeadLetter.Call!.Version} {row.DeadLetter.Call.Windows.Count} {row.DeadLetter.Call.Output.Length}")
+            .ShouldBe(["1-5 Open v1 3 0", "1-4 Open v1 2 0", "1-2 Open v2 3 0", "1-1 Replayed v1 3 1"]);
+        found[1].DeadLetter.Call!.Windows.ShouldBe(["AA:1", "A:10"]);
         found[0].DeadLetter.Call!.Causes.ShouldBe([new(Zero, 8), new(One, 9)]);
         (await Groups(byError: true)).ShouldBe(["1-5 call-failed 2 2 4-5", "1-2 call-failed 1 1 2-2"]);
         var first = (await Store.ListFailedCallsAsync("m", null, 1, default)).Single();
@@ -63,7 +64,7 @@ public abstract partial class CheckpointStoreConformance
         DeadLetter.Of(new("METERS", 0, 0), 1, 0, $"S{number}", new Rejection(DeadLetter.CallFailed, $"row {number:00}"), new byte[100], number) with
         {
             Id = new DeadLetterId(shard, number), RecordTimestampMs = number,
-            Call = new CallDetails(module, "B\0", "v1", number) { Causes = [new(Zero, 8), new(One, 9)] },
+            Call = new CallDetails(module, "B\0", "v1", number) { Causes = [new(Zero, 8), new(One, 9)], Windows = ["AA:1", "A:1", "A:10"], WindowMs = 10 },
         };
 
     private async Task<IEnumerable<string>> Groups(bool byError) => (await Store.GroupFailedCallsAsync(OpenOnes, byError, 9, default))

@@ -276,7 +276,8 @@ public sealed class PostgreSqlAdministrationTests(PostgreSqlServer server) : Sto
         [
             "shard DROP COLUMN rules", "source DROP COLUMN topic_id", "outbox DROP COLUMN earlier, DROP COLUMN earlier_count",
             "outbox RENAME COLUMN last_sequence TO sequence", "shard DROP COLUMN log_epoch, DROP COLUMN patch_epoch, DROP COLUMN call_epoch",
-            .. "module used batch version first_record_ms causes error_hash calls is_superseded output".Split(' ').Select(name => $"dead_letter DROP {name}"),
+            .. "module used batch version first_record_ms causes error_hash calls windows window_ms output".Split(' ')
+                .Select(name => $"dead_letter DROP {name}"),
         ];
         foreach (var change in undone) server.Execute($"ALTER TABLE {Schema}.{change}");
         (await OpenAsync()).Identity.ShouldBe(before);

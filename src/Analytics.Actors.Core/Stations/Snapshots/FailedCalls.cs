@@ -5,6 +5,7 @@ using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Windows;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Stations.Snapshots;
@@ -16,13 +17,29 @@ namespace Analytics.Actors.Core.Stations.Snapshots;
 /// </remarks>
 internal static class FailedCalls
 {
+    // Each topic of a module has its own windows.
+    private const int SupersededMax = 4;
+
     /// <summary>Handles a final outcome. If the call has become a dead letter, returns the reference for its dependents.</summary>
     /// <param name="isAborted">True if the node has failed the call, and not the module.</param>
     public static FailedDependency? Record(Station station, ModuleConfiguration module, Trigger trigger, in CallOutcome outcome, bool isAborted, long nowMs)
     {
         if (!outcome.IsSuccess || trigger.FailedDependencies is [_, ..]) return Keep(station, module, trigger, outcome, isAborted, nowMs);
-        if (outcome.Kind == CallOutcomeKind.Result && station.Context.Outputs.DeadLetters.FailedWindowMs > 0) Supersede(station, trigger, nowMs);
+        var context = station.Context;
+        if (outcome.Kind == CallOutcomeKind.Result && context.Outputs.DeadLetters.FailedWindowMs > 0 && !context.Outcomes.IsTooLarge(outcome.Json))
+            Supersede(station, trigger, nowMs);
         return null;
+    }
+
+    /// <summary>Returns the windows of a call. A coalesced call can have several.</summary>
+    public static SmallList<ResultWindow> WindowsOf<T>(string module, EventSpan? span, T batches)
+        where T : IReadOnlyList<PendingBatch>
+    {
+        SmallList<ResultWindow> windows = default;
+        if (span is { } own) windows.Add(new($"{module}:{own.Start}", own.StartMs));
+        for (var index = 0; index < batches.Count; index++)
+            if (batches[index] is { WindowStartMs: { } startMs, BatchId: var id }) windows.Add(new(id, startMs));
+        return windows;
     }
 
     /// <param name="failure">Null if the trigger no longer lacks the output.</param>
@@ -52,6 +69,11 @@ internal static class FailedCalls
             return null;
         }
 
+        var windows = WindowsOf(module.Name, trigger.Span, trigger.Batches);
+        var windowMs = windows.Select(window => window.StartMs).DefaultIfEmpty().Max();
+        outputs.DeadLetters.FailedWindowMs = Math.Max(outputs.DeadLetters.FailedWindowMs, windowMs);
+        station.Calls.Of(module.Name).SupersededWindows = null;
+        var batchId = trigger.Batches is [.., var newest] ? newest.BatchId : windows is [var span] ? span.Id : "";
         var bytes = Save(station, module, trigger, nowMs).ToByteArray();
         var causes = (trigger.FailedDependencies ?? []).SelectMany(dependency => dependency.DeadLetters).Distinct().ToList();
         var recordMs = trigger.Batches is [.., { RecordMs: > 0 } last] ? last.RecordMs : trigger.RecordMs > 0 ? trigger.RecordMs : nowMs;
@@ -59,12 +81,12 @@ internal static class FailedCalls
         var kept = outputs.DeadLetters.Add(DeadLetter.Of(first.Source, first.Offset, 0, station.Id, reason, bytes, nowMs) with
         {
             RecordTimestampMs = recordMs,
-            Call = new CallDetails(module.Name, BatchOf(trigger), outcome.Version ?? "", firstRecordMs) { Causes = CallDetails.ParseIds(causes) },
+            Call = new CallDetails(module.Name, batchId, outcome.Version ?? "", firstRecordMs)
+            {
+                Causes = CallDetails.ParseIds(causes), Windows = [.. windows.Select(window => window.Id).Distinct()], WindowMs = windowMs,
+            },
         });
         if (isPublished) outputs.Publish(notice.ForStorage(kept.Id!.Value));
-        station.Calls.Of(module.Name).SupersededWindowMs = 0;
-        var windowMs = trigger.Span?.StartMs ?? trigger.Batches.Max(batch => batch.WindowStartMs) ?? 0;
-        outputs.DeadLetters.FailedWindowMs = Math.Max(outputs.DeadLetters.FailedWindowMs, windowMs);
         return new FailedDependency { Topic = module.OutputTopic, DeadLetters = { $"{kept.Id}", causes } };
     }
 
@@ -74,24 +96,22 @@ internal static class FailedCalls
         return new Rejection(DeadLetter.CallSkipped, $"{trigger.Module}: skipped for lack of a result of {string.Join(" and ", modules)}");
     }
 
-    private static string BatchOf(Trigger trigger) =>
-        trigger.Span is { } span ? $"{trigger.Module}:{span.Start}" : trigger.Batches is [.., var last] ? last.BatchId : "";
-
     private static void Supersede(Station station, Trigger trigger, long nowMs)
     {
+        // The first result of an event-time window has no predecessor.
+        if (trigger.Span is { Revision: <= 1 }) return;
         var outputs = station.Context.Outputs;
         var deadLetters = outputs.DeadLetters;
-        if (trigger.Span is { Revision: > 1 } span && span.StartMs <= deadLetters.FailedWindowMs) Add(BatchOf(trigger));
-        foreach (var batch in trigger.Batches)
+        foreach (var window in WindowsOf(trigger.Module, trigger.Span, trigger.Batches))
         {
-            var queue = station.Calls.Of(trigger.Module);
-            if (batch.WindowStartMs is not { } startMs || startMs > deadLetters.FailedWindowMs || startMs == queue.SupersededWindowMs) continue;
-            queue.SupersededWindowMs = startMs;
-            Add(batch.BatchId);
+            if (window.StartMs > deadLetters.FailedWindowMs) continue;
+            var known = station.Calls.Of(trigger.Module).SupersededWindows ??= [];
+            if (known.Contains(window.Id)) continue;
+            if (known.Count == SupersededMax) known.Dequeue();
+            known.Enqueue(window.Id);
+            var last = new DeadLetterId(outputs.Shard, deadLetters.LastNumber);
+            deadLetters.Change(new CallsSuperseded(station.Id, trigger.Module, window, deadLetters.FailedWindowMs, last, nowMs));
         }
-
-        void Add(string batch) =>
-            deadLetters.Change(new CallsSuperseded(station.Id, trigger.Module, batch, new DeadLetterId(outputs.Shard, deadLetters.LastNumber), nowMs));
     }
 
     private static KeptCallState Save(Station station, ModuleConfiguration module, Trigger trigger, long nowMs)
@@ -119,6 +139,7 @@ internal static class FailedCalls
             State = UnsafeByteOperations.UnsafeWrap(station.States?.Of(module.Name) ?? default),
             OutputWindow = UnsafeByteOperations.UnsafeWrap(output is { IsEmpty: false } ? output.Save() : []),
             HasCrashed = AttemptPolicy.CrashFailureOf(module, trigger) is not null,
+            FailedWindowMs = station.Context.Outputs.DeadLetters.FailedWindowMs,
         };
     }
 }

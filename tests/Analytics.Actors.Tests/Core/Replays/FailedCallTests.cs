@@ -123,6 +123,51 @@ public class FailedCallTests
         node.Uploads("m")[^1]["stations"]!.ToJsonString().ShouldBe("""[{"value":2,"station_id":"S2"}]""");
     }
 
+    [Theory]
+    [InlineData("every")]
+    [InlineData("latest")]
+    public void Replays_in_any_order_leave_each_window_with_the_result_of_its_last_call(string coalesce)
+    {
+        for (var seed = 0; seed < 20; seed++) Run(seed, fails: true).ShouldBe(Run(seed, fails: false), $"seed {seed}");
+
+        SortedDictionary<string, int> Run(int seed, bool fails)
+        {
+            var random = TestSeed.Random(seed);
+            var node = new CoreNode(With($$"""
+                "m": { "topics": ["METERS", "PARAMS"], "retries": 0, "coalesce": "{{coalesce}}", "batch": { "kind": "window", "length": "1min", "lateness": "5min" } }
+                """)).Hold("m");
+            var completed = 0;
+            for (var value = 1; value <= 12; value++)
+            {
+                var topic = (value <= 2 ? value : random.Next()) % 2 == 0 ? Meters : Params;
+                node.Produce(topic, $$"""[{"stationId":"S1","value":{{value}},"capacity":{{value}}}]""", timestampMs: StartMs - (60_000 * random.Next(3)));
+                for (; completed < node.Calls.Count && (value == 12 || random.Next(3) == 0); completed++)
+                    node.Complete("m", "S1", random.Next(2) == 0 && fails ? Error("bad") : Sum(JsonNode.Parse(node.Calls[completed].Call.Input.ToJson())!));
+            }
+
+            node.Advance(600_000);
+            while (Open(node, "m") is [_, ..] open) Replay(node, "m", Sum, [open[random.Next(open.Count)]]);
+            SortedDictionary<string, int> latest = [];
+            foreach (var upload in node.Uploads("m"))
+                foreach (var result in upload["stations"]!.AsArray()) latest[$"{upload["batch_id"]}"] = (int)result!["sum"]!;
+            latest.ShouldNotBeEmpty();
+            return latest;
+        }
+
+        static CallOutcome Sum(JsonNode input) => Result($$"""{"sum":{{(int)input["value"]! + (int)input["capacity"]!}}}""");
+    }
+
+    [Fact]
+    public void A_result_that_is_too_large_does_not_supersede_a_failed_call()
+    {
+        var node = new CoreNode(OneModule("""  "retries": 0, "batch": { "kind": "window", "length": "1min" }""")).Module("m", _ => Error("bad"));
+        node.Produce(Meters, Values(1, "S1"));
+        node.Module("m", _ => Result($$"""{"value":"{{new string('x', node.Settings.RecordBytesMax)}}"}""")).Produce(Meters, Values(2, "S1"));
+        node.Advance(600_000);
+        Replay(node, "m", Echo);
+        node.Uploads("m")[^1]["stations"]!.ToJsonString().ShouldBe("""[{"value":1,"station_id":"S1"}]""");
+    }
+
     [Fact]
     public void A_single_result_is_marked_as_recomputed_and_has_its_own_id()
     {
@@ -178,9 +223,9 @@ public class FailedCallTests
             .Select(stored => new KeptCall(stored.DeadLetter, node.FailedCalls.ToDictionary(one => one.Id), node.Settings.Pipeline)),
     ];
 
-    private static CallsReplayed Replay(CoreNode node, string module, Func<JsonNode, CallOutcome> code)
+    private static CallsReplayed Replay(CoreNode node, string module, Func<JsonNode, CallOutcome> code, List<KeptCall>? calls = null)
     {
-        var calls = Open(node, module);
+        calls ??= Open(node, module);
         calls.ShouldAllBe(call => call.InputObstacle == null && call.IsNeeded);
         var message = new CallsReplayed(node.Shard.Epoch, module, calls.ConvertAll(call => call.Complete(code(JsonNode.Parse(call.ToCall().Input.ToJson())!))), "anna");
         node.Send(message);
