@@ -230,8 +230,10 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
 
     private void SettleRefuted(bool wasSlow, long previousStartMs, long nowMs)
     {
+        // The calls that the suspension had kept from their first attempt fail beside the premature ones.
+        var mayBeOutage = wasSlow || calls.Withheld.Exists(failure => failure.IsPremature);
         // A timeout during which no call has succeeded also suggests a short outage.
-        bool IsUndecided(Failure failure) => wasSlow || (failure.Outcome.Kind == CallOutcomeKind.Timeout && previousStartMs < failure.StartedMs);
+        bool IsUndecided(Failure failure) => mayBeOutage || (failure.Outcome.Kind == CallOutcomeKind.Timeout && previousStartMs < failure.StartedMs);
         bool IsDue(Failure failure) => (IsUndecided(failure) && !failure.Call.IsRepeat) || !AwaitsNewerRecord(failure, nowMs);
         foreach (var failure in calls.TakeWithheld(failure => (wasSlow || failure.StartedMs <= lastSuccess?.StartMs) && IsDue(failure)))
             Settle(failure, IsUndecided(failure), nowMs);

@@ -145,6 +145,17 @@ public class ModuleSupervisorTests
     }
 
     [Fact]
+    public void A_first_attempt_that_fails_beside_premature_repetitions_runs_once_more()
+    {
+        bench.End(bench.Begin("slow", recordMs: 50), Result("{}"));
+        bench.End(bench.Begin("a", isRepeat: true), Error("down"));
+        bench.Fail("b");
+        bench.Advance(500);
+        bench.End(bench.Begin("slow"), Result("{}"));
+        bench.Outcomes.ShouldContain("b Deferred");
+    }
+
+    [Fact]
     public void A_call_that_was_repeated_before_the_end_of_an_outage_runs_once_more()
     {
         bench.End(bench.Begin("slow", recordMs: 50), Result("{}"));
