@@ -310,7 +310,7 @@ internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsy
             if (slot.IsTooLarge) end = WorkerExit.Memory;
             // No other call can have used the memory.
             if (end == WorkerExit.Memory && running.Count == 1) running[0].IsSuspect = true;
-            var isExpected = running.Exists(call => call.Group is { IsIsolating: true });
+            var isExpected = running.Exists(call => call.Call.IsReplay || call.Group is { IsIsolating: true });
             var repeated = running.Where(call => !IsSettled(slot, call, how, end)).ToList();
             repeated.AddRange(slot.Calls.Skip(running.Count));
             foreach (var call in repeated)

@@ -65,14 +65,16 @@ public sealed partial class WorkerGroupTests
     }
 
     [Theory]
-    [InlineData(1, WorkerExit.Killed)]
-    [InlineData(8, WorkerExit.Own)]
-    internal void Inputs_that_kill_their_process_fail_no_other_call(int count, WorkerExit exit)
+    [InlineData(1, WorkerExit.Killed, false)]
+    [InlineData(8, WorkerExit.Own, false)]
+    [InlineData(8, WorkerExit.Own, true)]
+    internal void Inputs_that_kill_their_process_fail_no_other_call(int count, WorkerExit exit, bool areReplays)
     {
         StartReady();
-        Call([.. Enumerable.Range(0, count).Select(number => $"fatal{number}")]);
+        var order = areReplays ? CallOrder.Replay : default;
+        group!.Enqueue([.. Enumerable.Range(0, count).Select(number => NewCall($"fatal{number}") with { Order = order })], (_, _) => { });
         CallOutcomeKind? innocent = null;
-        group!.Enqueue([NewCall("good") with { HasWorked = true }], (_, report) => innocent = report.Outcome?.Kind);
+        group.Enqueue([NewCall("good") with { HasWorked = !areReplays, Order = order }], (_, report) => innocent = report.Outcome?.Kind);
         while (innocent is null)
         {
             if (!workers[^1].IsReady) workers[^1].Ready();
