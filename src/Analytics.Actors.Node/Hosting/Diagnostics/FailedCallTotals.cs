@@ -11,12 +11,18 @@ internal sealed record FailedCallTotals(string Module, IReadOnlyList<CallGroupRo
 {
     public long Calls => Groups.Sum(group => group.Calls);
 
-    /// <summary>Omits the modules that have only skipped calls while a dependency has failed calls, whose command also restores them.</summary>
+    private long FromMs => Groups.Min(group => group.FromMs);
+
+    private long ToMs => Groups.Max(group => group.ToMs);
+
+    /// <summary>Omits a module that has only skipped calls if the commands for a dependency also restore them.</summary>
     public static List<FailedCallTotals> Of(IEnumerable<CallGroupRow> groups, PipelineConfiguration pipeline)
     {
         var all = groups.GroupBy(group => ModuleOf(group.Example, pipeline), (module, own) => new FailedCallTotals(module, [.. own])).ToList();
-        var dependents = all.SelectMany(totals => totals.Affected(pipeline).Skip(1)).Select(module => module.Name).ToHashSet(StringComparer.Ordinal);
-        return all.FindAll(totals => !dependents.Contains(totals.Module) || totals.Groups is not [{ Example.Reason.Code: DeadLetter.CallSkipped }]);
+        return all.FindAll(totals => totals.Groups is not [{ Example.Reason.Code: DeadLetter.CallSkipped }] || !all.Exists(other => Covers(other, totals)));
+
+        bool Covers(FailedCallTotals cause, FailedCallTotals skipped) => cause.FromMs <= skipped.FromMs && cause.ToMs >= skipped.ToMs
+            && cause.Affected(pipeline).Skip(1).Any(module => module.Name == skipped.Module);
     }
 
     public static string ModuleOf(DeadLetter deadLetter, PipelineConfiguration pipeline) => deadLetter.Call?.Module
@@ -26,7 +32,7 @@ internal sealed record FailedCallTotals(string Module, IReadOnlyList<CallGroupRo
     /// <param name="offersRecompute">True to name <c>recompute</c> even if a replay can restore all results.</param>
     public string Describe(PipelineConfiguration pipeline, bool isFinal = true, bool offersRecompute = false)
     {
-        var (fromMs, toMs) = (Groups.Min(group => group.FromMs), Groups.Max(group => group.ToMs));
+        var (fromMs, toMs) = (FromMs, ToMs);
         var ending = Find(DeadLetter.CallSkipped) is null ? "failed" : "failed or had no input";
         var text = $"{Calls} {(Calls == 1 ? "call" : "calls")} {ending}{(isFinal ? "" : " so far")}, for the records from {Time(fromMs)} to {Time(toMs)}.";
         if (Find(DeadLetter.HandlerFailed) is not null)
