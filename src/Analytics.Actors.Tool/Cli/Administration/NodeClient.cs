@@ -150,11 +150,11 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
     /// <summary>Returns null if the node rejected the request or did not respond. The reason has then been written to standard error.</summary>
     private async Task<JsonNode?> SendAsync(Func<Task<HttpResponseMessage>> request, CancellationToken cancellation)
     {
-        Status = null;
+        HttpStatusCode? status = null;
         try
         {
             using var response = await request().ConfigureAwait(false);
-            (hasResponded, Status) = (true, response.StatusCode);
+            (hasResponded, status) = (true, response.StatusCode);
             var text = await response.Content.ReadAsStringAsync(cancellation).ConfigureAwait(false);
             var body = JsonNode.Parse(text, documentOptions: Deep);
             // A command may send two requests for one view. The same warning is printed only once, until all nodes respond again.
@@ -192,6 +192,11 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
         {
             await ReportAsync($"The node at {http.BaseAddress} did not respond within {http.Timeout.TotalSeconds:0} s. Try another node with --address.")
                 .ConfigureAwait(false);
+        }
+        finally
+        {
+            // Requests for the progress can end while this one runs.
+            Status = status;
         }
 
         return null;
