@@ -38,7 +38,6 @@ internal sealed class FailedCallRun(DeadLetterRequest request, ReplayShard shard
 
     public async Task<DeadLetterReceipt> RunAsync(CancellationToken cancellation)
     {
-        var startMs = time.GetUtcNow().ToUnixTimeMilliseconds();
         var given = await store.FindDeadLettersAsync([.. named ?? []], false, cancellation).ConfigureAwait(false);
         var open = await store.GroupFailedCallsAsync(new(State: DeadLetterState.Open), false, int.MaxValue, cancellation).ConfigureAwait(false);
         var order = pipeline.Plans.Of(pipeline.Modules.Values).Steps.Select(step => step.Module.Name).ToList();
@@ -56,16 +55,15 @@ internal sealed class FailedCallRun(DeadLetterRequest request, ReplayShard shard
             }
         }
 
-        if (request.WithHandler && !cancellation.IsCancellationRequested) await ReportHandlersAsync(startMs, cancellation).ConfigureAwait(false);
         // The id of a closed call is no mistake if it has selected open dependents.
         foreach (var closed in given.Where(stored => stored is { State: not DeadLetterState.Open, DeadLetter.Call: not null } && done.Count == 0))
             Refuse(closed.Id, DeadLetterService.DescribeClosed(closed));
         return new DeadLetterReceipt([.. done], refused, hasMore) { Unlisted = unlisted, Warnings = [.. warnings] };
     }
 
-    private async Task ReportHandlersAsync(long sinceMs, CancellationToken cancellation)
+    private async Task ReportHandlerAsync(ModuleConfiguration module, long sinceMs, CancellationToken cancellation)
     {
-        var recent = new DeadLetterFilter(Reason: DeadLetter.HandlerFailed, SinceMs: sinceMs, State: DeadLetterState.Open);
+        var recent = new DeadLetterFilter(module.OutputTopic, DeadLetter.HandlerFailed, SinceMs: sinceMs, State: DeadLetterState.Open);
         foreach (var group in await store.GroupFailedCallsAsync(recent, false, int.MaxValue, cancellation).ConfigureAwait(false))
         {
             Refuse(group.Example.Id!.Value, $"{SuspensionLog.Shorten(group.Example.Reason.Detail)}. Failed batches during this replay: {group.Calls}. "
@@ -76,16 +74,20 @@ internal sealed class FailedCallRun(DeadLetterRequest request, ReplayShard shard
     private async Task RunModuleAsync(string module, long untilMs, CancellationToken cancellation)
     {
         List<DeadLetter> step = [];
-        var size = 16;
+        var (size, limited, doneBefore, startMs) = (16, 0, done.Count, time.GetUtcNow().ToUnixTimeMilliseconds());
         await foreach (var call in SelectAsync(module, untilMs, cancellation).ConfigureAwait(false))
         {
             var endsBatch = call.Call!.Batch.Length == 0 || call.Call.Batch != step.LastOrDefault()?.Call!.Batch;
-            if (step.Count == Math.Min(left > 0 ? left : StepMax, StepMax) || (step.Count >= size && endsBatch)) await FinishStepAsync().ConfigureAwait(false);
-            if (left > 0 || call.Call.Causes.Any(done.Contains)) step.Add(call);
+            var isLimited = IsLimited(call);
+            var isFull = step.Count == StepMax || (isLimited && left > 0 && limited == left);
+            if (isFull || (step.Count >= size && endsBatch)) await FinishStepAsync().ConfigureAwait(false);
+            if (!isLimited || limited++ < left) step.Add(call);
             else hasMore = true;
         }
 
         await FinishStepAsync().ConfigureAwait(false);
+        if (request.WithHandler && done.Count > doneBefore && pipeline.Modules.TryGetValue(module, out var declared))
+            await ReportHandlerAsync(declared, startMs, cancellation).ConfigureAwait(false);
 
         async Task FinishStepAsync()
         {
@@ -93,7 +95,7 @@ internal sealed class FailedCallRun(DeadLetterRequest request, ReplayShard shard
             var begun = time.GetTimestamp();
             if (request.State == DeadLetterState.Replayed) await ReplayAsync(module, step, cancellation).ConfigureAwait(false);
             else await DiscardAsync(step, cancellation).ConfigureAwait(false);
-            step = [];
+            (step, limited) = ([], 0);
             await shard.DrainAsync(cancellation).ConfigureAwait(false);
             size = time.GetElapsedTime(begun) < StepTime ? Math.Min(PageMax, 2 * size) : Math.Max(16, size / 2);
         }
@@ -104,7 +106,8 @@ internal sealed class FailedCallRun(DeadLetterRequest request, ReplayShard shard
     {
         for (DeadLetter? after = null; await store.ListFailedCallsAsync(module, after, PageMax, cancellation).ConfigureAwait(false) is [.., var last] page;)
         {
-            var causes = await FailedCallService.CausesAsync(store, page.Where(stored => !Matches(stored)), false, cancellation).ConfigureAwait(false);
+            var others = page.Where(stored => !Matches(stored) && named?.Overlaps(stored.DeadLetter.Call!.Causes) != false);
+            var causes = await FailedCallService.CausesAsync(store, others, false, cancellation).ConfigureAwait(false);
             foreach (var stored in page)
             {
                 if (stored.DeadLetter.RecordTimestampMs > untilMs) yield break;
@@ -146,6 +149,7 @@ internal sealed class FailedCallRun(DeadLetterRequest request, ReplayShard shard
             var module = pipeline.Modules[name];
             var outcomes = await runner.RunAsync(module, needed.ConvertAll(call => call.ToCall()), cancellation).ConfigureAwait(false);
             replayed.AddRange(needed.Zip(outcomes, (call, outcome) => call.Complete(Check(module, call, outcome))));
+            if (Array.Exists(outcomes, outcome => outcome.Kind == CallOutcomeKind.Result)) WarnOfDependents(module);
         }
 
         if (replayed.Count > 0) await shard.CommitAsync(new CallsReplayed(shard.Epoch, name, replayed, request.By), cancellation).ConfigureAwait(false);
@@ -182,14 +186,29 @@ internal sealed class FailedCallRun(DeadLetterRequest request, ReplayShard shard
         else if (outcome.Kind == CallOutcomeKind.Nothing) warnings.Add($"Module {module.Name} has returned no result for some calls.");
         if (outcome.IsSuccess && (!outcome.State.IsEmpty || module.ReadsOwnOutput))
             warnings.Add($"Module {module.Name} keeps state. Each call got the state of its failure, and the live state still lacks the replayed calls.");
-        if (outcome.Kind == CallOutcomeKind.Result && FailedCalls.HasOutputHistory(pipeline, module))
-            warnings.Add($"The dependents of {module.Name} read several of its results. Each replayed input lacks the results of earlier failed calls.");
         return outcome with { State = default };
     }
 
+    private void WarnOfDependents(ModuleConfiguration module)
+    {
+        if (FailedCalls.HasOutputHistory(pipeline, module))
+            warnings.Add($"The dependents of {module.Name} read several of its results. Each replayed input lacks the results of earlier failed calls.");
+        var output = module.OutputTopic;
+        foreach (var reader in pipeline.Modules.Values.Where(reader => reader.Enabled && reader.Name != module.Name && reader.Topics.Contains(output)))
+        {
+            var hasOtherTrigger = reader.IntervalMs is not null || reader.Topics.Any(topic => topic != output && pipeline.Calls(topic, reader));
+            if (!hasOtherTrigger && pipeline.IsLocalOutput(output) && pipeline.Triggers(output, reader)) continue;
+            warnings.Add($"Module {reader.Name} may have results that are missing or based on an older result of {module.Name}, and that have no dead letter. "
+                + $"To restore them, use: analytics recompute --module {reader.Name}");
+        }
+    }
+
+    // The limit does not apply to the dependents of the calls that this request has closed.
+    private bool IsLimited(DeadLetter call) => !call.Call!.Causes.Any(done.Contains);
+
     private void Count(DeadLetter call, bool isClosed)
     {
-        if (!call.Call!.Causes.Any(done.Contains)) left--;
+        if (IsLimited(call)) left--;
         if (isClosed) done.Add(call.Id!.Value);
     }
 

@@ -116,6 +116,49 @@ public sealed class FailedCallNodeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_limit_that_is_not_reached_splits_no_batch_of_a_dependent()
+    {
+        await StartAsync(Chain, FailsForTwo);
+        await SendAsync(1);
+        await UploadsAsync("after", 1);
+        await WriteAsync("pass");
+        await CommandRun.AtAsync(Node, "modules", "reload", "m");
+        (await RunAsync("replay", "--module", "m", "--with-handler", "--limit", "3")).Output.ShouldStartWith("4 replayed");
+        ((int)(await UploadsAsync("after", 2))[1]["sum"]!).ShouldBe(4);
+    }
+
+    [Fact]
+    public async Task A_replay_warns_of_the_dependents_that_have_run_without_the_result()
+    {
+        await StartAsync(Chain + """, "both": { "topics": ["METERS"], "dependsOn": ["m"], "code": "python:model:plain" }""", "assert data['kw'] == 1");
+        await SendAsync(1, 2);
+        await UploadsAsync("both", 2);
+        await WriteAsync("pass");
+        await CommandRun.AtAsync(Node, "modules", "reload", "m");
+        var warnings = (await RunAsync("replay", "--module", "m", "--with-handler")).Error;
+        Regex.Matches(warnings, @"recompute --module (\w+)").Select(match => match.Groups[1].Value).ShouldBe(["both"]);
+    }
+
+    [Fact]
+    public async Task A_replay_does_not_report_the_failed_handler_of_another_module()
+    {
+        await StartAsync(Chain + """
+            , "other": { "topics": ["METERS"], "code": "python:model:plain", "retries": 0, "maxPause": 0, "batch": { "handler": "python:model:handle" } }
+            """, FailsForTwo);
+        await SendAsync(1);
+        await UploadsAsync("after", 1);
+        var barrier = cluster.PathOf("barrier");
+        await WriteAsync($"import os; open('{barrier}.reached', 'a').close()\n    while not os.path.exists('{barrier}'): time.sleep(0.01)");
+        await CommandRun.AtAsync(Node, "modules", "reload", "m");
+        var replay = RunAsync("replay", "--module", "m", "--with-handler");
+        await Node.WaitUntilAsync("the replayed call", () => Task.FromResult(File.Exists($"{barrier}.reached")));
+        await SendAsync(2);
+        await Node.WaitUntilAsync("the handler", async () => (await Node.ReadAsync("/api/v1/dead-letters?reason=handler-failed")).AsArray().Count == 2);
+        await File.WriteAllTextAsync(barrier, "");
+        (await replay).Code.ShouldBe(0);
+    }
+
+    [Fact]
     public async Task Beyond_the_budget_the_event_has_the_exact_number_and_names_recompute()
     {
         await StartAsync(Chain, FailsForTwo, options => options with { DeadLetters = new DeadLetterOptions { BytesPerModule = 0 } });
