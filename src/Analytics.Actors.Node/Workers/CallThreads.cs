@@ -71,6 +71,12 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
     // The calls that count toward the concurrency limit.
     private int Active => running.Count - blocked.Count;
 
+    /// <summary>Returns the number of timed-out calls that still run in the module's current code.</summary>
+    public int HangingIn(string module)
+    {
+        lock (gate) return running.Keys.Count(call => call.IsTimedOut && RunsCurrentCode(call, module));
+    }
+
     public void Enqueue(IReadOnlyList<ModuleCall> ready, Action<ModuleCall, CallReport> onReport)
     {
         lock (gate)
@@ -341,7 +347,9 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
     }
 
     // The calls of replaced code must not keep the new code from running.
-    private int BlockedIn(string module) => blocked.Count(call => call.Call.Module.Name == module && ModuleInstances.AreSame(call.Code, codeOf(module)));
+    private int BlockedIn(string module) => blocked.Count(call => RunsCurrentCode(call, module));
+
+    private bool RunsCurrentCode(ScheduledCall call, string module) => call.Call.Module.Name == module && ModuleInstances.AreSame(call.Code, codeOf(module));
 
     private ScheduledCall? TakeNext()
     {

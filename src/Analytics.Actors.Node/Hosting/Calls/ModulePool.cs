@@ -121,6 +121,9 @@ internal sealed class ModulePool : IDisposable
     /// <inheritdoc cref="IRenewable.Renew"/>
     public void Renew(string module) => (modules.GetValueOrDefault(module) as IRenewable)?.Renew();
 
+    /// <inheritdoc cref="CallThreads.HangingIn"/>
+    public int HangingIn(ModuleConfiguration module) => (ExecutorOf(module) as CallThreads)?.HangingIn(module.Name) ?? 0;
+
     /// <summary>Runs one attempt at each of these calls of one module. They belong to no shard, and count in no statistic.</summary>
     public async Task<CallOutcome[]> RunAsync(IReadOnlyList<ModuleCall> calls, CancellationToken cancellation)
     {

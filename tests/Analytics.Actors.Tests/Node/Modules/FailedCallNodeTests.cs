@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Analytics.Actors.Core.Modules;
@@ -159,6 +160,20 @@ public sealed class FailedCallNodeTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "Gate")]
+    public async Task A_replay_stops_before_its_hanging_calls_block_the_live_ones()
+    {
+        await StartAsync($$"""
+            "m": { "topics": ["METERS"], "code": "csharp:Connected.dll#{{typeof(HangsOnReplayModule)}}", "retries": 0, "maxPause": 0, "callTimeout": "1s" }
+            """, "pass", options => options with { Pools = new Dictionary<string, int> { ["default"] = 32 } });
+        await SendAsync([.. Enumerable.Range(1, 12)]);
+        await Node.WaitUntilAsync("the failed calls", async () => await OpenCallsAsync() == 72);
+        (await RunAsync("replay", "--all")).Error.ShouldContain("analytics modules reload m");
+        await SendAsync(0);
+        await Node.WaitUntilAsync("the live results", async () => (await UploadsAsync("m", 1)).Exists(upload => (int)upload["station_count"]! == 6));
+    }
+
+    [Fact]
     public async Task Beyond_the_budget_the_event_has_the_exact_number_and_names_recompute()
     {
         await StartAsync(Chain, FailsForTwo, options => options with { DeadLetters = new DeadLetterOptions { BytesPerModule = 0 } });
@@ -238,6 +253,21 @@ public sealed class FailedCallNodeTests : IAsyncLifetime
     {
         await Node.WaitUntilAsync($"{count} uploads of {module}", async () => (await cluster.OutputsAsync(module)).Count >= count);
         return (await cluster.OutputsAsync(module)).ConvertAll(output => JsonNode.Parse(output.Record.Value.Span)!);
+    }
+}
+
+/// <summary>Fails for a new input, and never returns for a repeated one. It succeeds only for 0 kW.</summary>
+public sealed class HangsOnReplayModule : IModule
+{
+    private readonly ConcurrentDictionary<(string, int), bool> seen = [];
+
+    public string Name => "m";
+
+    public ValueTask<ModuleResult> CallAsync(ModuleInput input, CancellationToken cancellation)
+    {
+        var kw = input.GetElement("kw").GetInt32();
+        if (kw == 0) return new(ModuleResult.FromJson("{}"u8.ToArray()));
+        return seen.TryAdd((input.Station, kw), true) ? throw new IOException("The service is down.") : new(new TaskCompletionSource<ModuleResult>().Task);
     }
 }
 
