@@ -177,7 +177,8 @@ internal sealed class NodeCore
             case MessageArrived arrived:
                 Touch(new ShardId(arrived.Message.To))?.Receive(arrived.Message, nowMs);
                 sources.Receive(arrived.Message, nowMs);
-                if (arrived.Message.Evidence is { } evidence && arrived.Message.StoreId == shardSettings.StoreId) effects.Add(new ReportEvidence(evidence));
+                if (arrived.Message.Evidence is { } evidence && arrived.Message.StoreId == shardSettings.StoreId)
+                    effects.AddRange(new ReportEvidence(evidence).WithDependents(shardSettings.Pipeline));
                 break;
             case SourceOpened opened: sources.Open(opened.Opening, nowMs); break;
             case EpochsSeen seen: CheckEpochs(seen, nowMs, effects); break;

@@ -19,7 +19,7 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
     // A verification that lasts longer may have outlasted an outage.
     private const long SlowVerificationMs = 1_000;
 
-    // How long a success counts as recent, and how long a failure waits for the calls of older records.
+    // How long a success counts as recent, and how long a failure waits for the calls of older records or of a failing dependency.
     private const long PatienceMs = 60_000;
     private const int ManyFailures = 100, ReviewMs = 20;
 
@@ -89,6 +89,7 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
     public void Receive(SupervisorEffect effect, long nowMs)
     {
         if (effect is ReportEvidence(var counted)) evidence.Receive(counted, nowMs);
+        if (effect is ReportFailingDependency && calls.Withheld.Exists(failure => MayWait(failure, nowMs))) lingerUntilMs = nowMs + LingerMs;
         if (effect is ReportHeldCalls report)
         {
             (module, evidence.Messenger) = (report.Module, report.Shard);
@@ -207,8 +208,9 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
         if (evidence.Add(call)) lingerUntilMs = nowMs + LingerMs;
     }
 
-    private bool AwaitsNewerRecord(Failure failure, long nowMs) => failure.Call.HasWorked && !probes.HasSucceededFor(failure.Call.PlausibleRecordMs)
-        && nowMs - failure.StartedMs < PatienceMs + failure.Outcome.DurationMs;
+    private static bool MayWait(Failure failure, long nowMs) => failure.Call.HasWorked && nowMs - failure.StartedMs < PatienceMs + failure.Outcome.DurationMs;
+
+    private bool AwaitsNewerRecord(Failure failure, long nowMs) => MayWait(failure, nowMs) && !probes.HasSucceededFor(failure.Call.PlausibleRecordMs);
 
     private int CountUnrefuted(long nowMs) =>
         calls.Withheld.Take(ManyFailures).Where(failure => AwaitsNewerRecord(failure, nowMs)).Take(OutageEvidence.StationsNeeded).Count();

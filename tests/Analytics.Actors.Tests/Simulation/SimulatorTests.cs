@@ -27,6 +27,12 @@ public class SimulatorTests
     public void A_takeover_just_after_an_outage_splits_no_batch() =>
         OutageSimulator.Run(400_859, PlantedBug.None, null, keepsHistory: false).Findings.ShouldBeEmpty();
 
+    [Theory]
+    [InlineData(400_878)]
+    [InlineData(601_332)]
+    public void An_outage_is_transparent_if_it_begins_while_another_node_has_suspended_a_dependency(int seed) =>
+        OutageSimulator.Run(seed, PlantedBug.None, null, keepsHistory: false).Findings.ShouldBeEmpty();
+
     public static TheoryData<int> TortureSeeds => [.. Enumerable.Range(1, TestSeed.Scaled(1))];
 
     [Theory]

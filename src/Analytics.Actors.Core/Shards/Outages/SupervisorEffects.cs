@@ -14,7 +14,23 @@ internal abstract record SupervisorEffect(string ModuleName) : NodeEffect;
 internal sealed record ReportHeldCalls(
     ShardId Shard, ModuleConfiguration Module, bool IsPaused, bool HasWorked, bool OthersWork, ModuleCall? Offer) : SupervisorEffect(Module.Name);
 
-internal sealed record ReportEvidence(FailureEvidence Evidence) : SupervisorEffect(Evidence.Module);
+internal sealed record ReportEvidence(FailureEvidence Evidence) : SupervisorEffect(Evidence.Module)
+{
+    /// <summary>Returns this effect, and one for each module and batch handler that waits for the failing module.</summary>
+    public IEnumerable<SupervisorEffect> WithDependents(PipelineConfiguration pipeline)
+    {
+        yield return this;
+        if (!pipeline.Modules.TryGetValue(ModuleName, out var failing)) yield break;
+        foreach (var module in pipeline.Plans.Of([failing]).Steps.Select(step => step.Module))
+        {
+            if (module.Name != ModuleName) yield return new ReportFailingDependency(module.Name);
+            if (module.Handler is { } handler) yield return new ReportFailingDependency(handler.Name);
+        }
+    }
+}
+
+/// <summary>A node holds back calls of a dependency, so their stations cannot yet show whether this module has an outage too.</summary>
+internal sealed record ReportFailingDependency(string ModuleName) : SupervisorEffect(ModuleName);
 
 internal enum ProbeKind
 {

@@ -47,6 +47,20 @@ public class ModuleSupervisorTests
     }
 
     [Fact]
+    public void A_failure_waits_for_about_a_minute_while_a_dependency_holds_back_other_stations()
+    {
+        bench.Fail("a");
+        for (var report = 0; report < 32; report++)
+        {
+            if (report == 30) bench.Outcomes.ShouldBeEmpty();
+            bench.Supervisor.Handle(new ReportFailingDependency("m"), bench.NowMs);
+            bench.Advance(2_000);
+        }
+
+        bench.Outcomes.ShouldBe(["a Error"]);
+    }
+
+    [Fact]
     public void The_failures_on_other_nodes_count()
     {
         bench.Fail("a");
