@@ -16,6 +16,9 @@ internal sealed class ShardBacklog(
 
     private const double NearlyNothing = 0.01;
 
+    // A shard can already be full when a bad record suspends a module. Only a probe with a newer record can end that suspension.
+    private const double SuspendedCallsFactor = 1.2;
+
     // The channels whose events were refused for lack of capacity. They count as overtaken once this shard has read further records of its own.
     private readonly HashSet<InboundChannel> refused = [], overtaken = [];
     private long bytes, stationEvents;
@@ -124,6 +127,9 @@ internal sealed class ShardBacklog(
     }
 
     // A shard that holds its calls never completes them. They must not keep it from reading its last records again after a takeover.
-    private double CallShare(long count, long inputBytes) =>
-        calls.IsHolding ? 0 : Math.Max(count / (double)settings.CallsMax, inputBytes / (double)settings.CallBytesMax);
+    private double CallShare(long count, long inputBytes)
+    {
+        var share = calls.IsHolding ? 0 : Math.Max(count / (double)settings.CallsMax, inputBytes / (double)settings.CallBytesMax);
+        return calls.Modules.Suspended.Count == 0 ? share : share / SuspendedCallsFactor;
+    }
 }

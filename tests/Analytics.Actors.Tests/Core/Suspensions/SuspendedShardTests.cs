@@ -111,6 +111,17 @@ public class SuspendedShardTests
     }
 
     [Fact]
+    public void A_shard_that_is_full_when_a_suspension_begins_reads_some_newer_records_for_the_probes()
+    {
+        var node = new CoreNode(OneModule(), new CoreNodeOptions { Adjust = settings => settings with { CallsMax = 100 } }).Hold("m");
+        for (var value = 0; value < 150; value++) node.Produce(Meters, Values(value, "S1"));
+        var before = node.Shard.Calls.PendingCount;
+        node.Send(Suspend);
+        node.Advance(1_000);
+        node.Shard.Calls.PendingCount.ShouldBeInRange(before + 10, 100);
+    }
+
+    [Fact]
     public void The_deadlines_run_again_if_a_full_shard_waits_for_a_call_that_never_returns()
     {
         var node = new CoreNode(OneModule(), new CoreNodeOptions { Adjust = settings => settings with { CallsMax = 5 } })
