@@ -36,7 +36,8 @@ internal static class AttemptPolicy
 
     /// <summary>Schedules another attempt after an error or a deferral. Returns false if the outcome is final.</summary>
     /// <param name="subject">The id of the station or the batch.</param>
-    public static bool TryScheduleRetry(ModuleConfiguration module, Trigger trigger, string subject, in CallOutcome outcome, long nowMs)
+    /// <param name="isBehind">True if the subject keeps failing and has queued calls. Its attempts are already spread, and jitter would slow them down.</param>
+    public static bool TryScheduleRetry(ModuleConfiguration module, Trigger trigger, string subject, in CallOutcome outcome, long nowMs, bool isBehind = false)
     {
         if (outcome.Kind == CallOutcomeKind.Deferred)
         {
@@ -48,7 +49,7 @@ internal static class AttemptPolicy
         trigger.Failures++;
         // A hash replaces a random number, so that the same input gives the same run.
         var jitter = Murmur2.Partition(FormattableString.Invariant($"{subject} {trigger.KnownRecordMs} {trigger.Attempts}"), 1_000) / 1_000.0;
-        trigger.RetryDueMs = nowMs + RetryDelayMs(module, trigger.Attempts, jitter);
+        trigger.RetryDueMs = nowMs + RetryDelayMs(module, trigger.Attempts, isBehind ? 0 : jitter);
         return true;
     }
 

@@ -188,7 +188,7 @@ internal struct StationCalls
         queue.IsStuck = !releases;
         queue.WaitUntilMs = nowMs + module.CallTimeoutMs + (outcome.Kind == CallOutcomeKind.Deferred ? DeferredWaitMs : 0);
         station.CoreIsDirty = true;
-        var isFinal = !AttemptPolicy.TryScheduleRetry(module, trigger, station.Id, outcome, nowMs);
+        var isFinal = !AttemptPolicy.TryScheduleRetry(module, trigger, station.Id, outcome, nowMs, isBehind: queue is { HasFailed: true, Count: > 0 });
         CallTimes.AttemptEnded(station, trigger, outcome, nowMs);
         if (outcome.Kind != CallOutcomeKind.Deferred)
         {

@@ -200,6 +200,15 @@ public class FailedCallTests
     }
 
     [Fact]
+    public void Jitter_does_not_slow_down_the_backlog_of_a_failing_station()
+    {
+        var node = new CoreNode(OneModule("""  "retries": 1, "retryDelay": "1s" """)).Module("m", _ => Error("bad"));
+        for (var value = 0; value < 50; value++) node.Produce(Meters, Values(value, "S1"));
+        node.Advance(51_000);
+        Open(node, "m").Count.ShouldBe(50);
+    }
+
+    [Fact]
     public void Replayed_calls_wait_for_all_live_calls()
     {
         var queue = new CallQueue<QueuedCall>();
