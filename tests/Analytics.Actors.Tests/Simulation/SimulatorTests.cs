@@ -27,6 +27,10 @@ public class SimulatorTests
     public void A_takeover_just_after_an_outage_splits_no_batch() =>
         OutageSimulator.Run(400_859, PlantedBug.None, null, keepsHistory: false).Findings.ShouldBeEmpty();
 
+    [Fact]
+    public void A_pause_of_reading_splits_no_batch_of_another_module() =>
+        OutageSimulator.Run(701_357, PlantedBug.None, null, keepsHistory: false).Findings.ShouldBeEmpty();
+
     [Theory]
     [InlineData(400_878)]
     [InlineData(601_332)]

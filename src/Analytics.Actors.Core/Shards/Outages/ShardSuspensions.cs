@@ -96,6 +96,9 @@ internal sealed class ShardSuspensions(
     public void Resume(string module, long nowMs)
     {
         if (!standings.Suspended.Remove(module)) return;
+        // A pause of reading has delayed the other modules too, and their calls can lag long after the last record is read.
+        if (standings.Suspended.Count == 0 && HasUnreadRecords && backlog.IsNearLimit)
+            recovering.UnionWith(settings.Pipeline.Modules.Values.Where(other => other.Enabled).Select(other => other.Name));
         BeginRound(nowMs);
         var owners = calls.Pending.Where(call => call.Trigger.Module == module).OrderBy(call => call.Trigger.Id).Select(call => call.Owner).Distinct();
         foreach (var owner in owners.ToList())
