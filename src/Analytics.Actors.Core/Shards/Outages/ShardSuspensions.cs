@@ -35,6 +35,9 @@ internal sealed class ShardSuspensions(
     private readonly Dictionary<CallId, string> doubted = [];
     private readonly List<FailureEvidence> evidence = [];
 
+    // The modules that a pause of reading has delayed. Their calls can lag long after the last record is read.
+    private List<ModuleConfiguration> paused = [];
+
     // The current round consists of the pending calls with lower trigger ids.
     private long roundEnd, progressMs;
     private int roundSize, remaining;
@@ -96,10 +99,13 @@ internal sealed class ShardSuspensions(
     public void Resume(string module, long nowMs)
     {
         if (!standings.Suspended.Remove(module)) return;
-        // A pause of reading has delayed the other modules too, and their calls can lag long after the last record is read.
-        if (standings.Suspended.Count == 0 && HasUnreadRecords && backlog.IsNearLimit)
-            recovering.UnionWith(settings.Pipeline.Modules.Values.Where(other => other.Enabled).Select(other => other.Name));
         BeginRound(nowMs);
+        if (standings.Suspended.Count == 0 && HasUnreadRecords && backlog.IsNearLimit)
+        {
+            paused = [.. settings.Pipeline.Modules.Values.Where(other => other.Enabled)];
+            Review(nowMs);
+        }
+
         var owners = calls.Pending.Where(call => call.Trigger.Module == module).OrderBy(call => call.Trigger.Id).Select(call => call.Owner).Distinct();
         foreach (var owner in owners.ToList())
         {
@@ -165,14 +171,22 @@ internal sealed class ShardSuspensions(
         var isBehind = recovering.Count > 0 && IsBehind;
         if (standings.Suspended.Count > 0 || (isBehind && calls.NextTriggerId > roundEnd)) BeginRound(nowMs);
         else if (recovering.Count > 0 && ((HasCaughtUp(nowMs) && !isBehind) || IsStalled(nowMs))) recovering.Clear();
+        if (recovering.Count == 0) paused.Clear();
+        if (paused.Count > 0 && !isBehind) ReleaseCaughtUp();
 
         List<string> before = [.. standings.Delayed];
         foreach (var module in HasUnreadRecords ? [.. settings.Pipeline.Modules.Keys] : before) delayedUntilMs[module] = nowMs + GraceMs;
         standings.Delayed.Clear();
-        foreach (var module in recovering.Concat(doubted.Values)) AddWithDependents(module);
+        foreach (var module in recovering.Concat(doubted.Values).Concat(paused.Select(one => one.Name))) AddWithDependents(module);
         HasUnreadRecords = isBehind && recovering.Count > 0;
         IsDirty |= !standings.Delayed.SetEquals(before);
         NextDueMs = standings.Delayed.Count == 0 ? null : nowMs + ReviewMs;
+    }
+
+    private void ReleaseCaughtUp()
+    {
+        var lagging = calls.Pending.Where(call => call.Trigger.Id < roundEnd).Select(call => call.Trigger.Module).ToHashSet(StringComparer.Ordinal);
+        paused.RemoveAll(module => !settings.Pipeline.Plans.Of([module]).Steps.Any(step => lagging.Contains(step.Module.Name)));
     }
 
     private bool HasCaughtUp(long nowMs)

@@ -122,6 +122,22 @@ public class SuspendedShardTests
     }
 
     [Fact]
+    public void After_a_pause_of_reading_only_the_modules_that_lag_stay_delayed()
+    {
+        var pipeline = With(""" "m": { "topics": ["METERS"] }, "fast": { "topics": ["METERS"] }, "slow": { "topics": ["PARAMS"] } """);
+        var node = new CoreNode(pipeline, new CoreNodeOptions { Adjust = settings => settings with { CallsMax = 100 } })
+            .Module("m", _ => Result("{}")).Module("fast", _ => Result("{}")).Hold("slow");
+        node.Produce(Params, Values(1, "S1"));
+        node.Send(Suspend);
+        for (var value = 0; value < 120; value++) node.Produce(Meters, Values(value, "S1"));
+        node.Advance(2_000);
+        node.Send(Resume);
+        node.Advance(10_000);
+        node.Shard.Calls.Modules.Delayed.ShouldContain("slow");
+        node.Shard.Calls.Modules.Delayed.ShouldNotContain("fast");
+    }
+
+    [Fact]
     public void The_deadlines_run_again_if_a_full_shard_waits_for_a_call_that_never_returns()
     {
         var node = new CoreNode(OneModule(), new CoreNodeOptions { Adjust = settings => settings with { CallsMax = 5 } })
