@@ -43,6 +43,8 @@ internal sealed class FailedCallRun(DeadLetterRequest request, ReplayShard shard
         var order = pipeline.Plans.Of(pipeline.Modules.Values).Steps.Select(step => step.Module.Name).ToList();
         foreach (var module in open.GroupBy(group => group.Example.Call?.Module).Where(one => one.Key is not null).OrderBy(one => order.IndexOf(one.Key!)))
         {
+            var (doneBefore, startMs) = (done.Count, time.GetUtcNow().ToUnixTimeMilliseconds());
+            Exception? interruption = null;
             try
             {
                 await RunModuleAsync(module.Key!, module.Max(group => group.ToMs), cancellation).ConfigureAwait(false);
@@ -51,8 +53,13 @@ internal sealed class FailedCallRun(DeadLetterRequest request, ReplayShard shard
             {
                 var why = stopped is OperationCanceledException ? "The node is stopping." : stopped.Message;
                 refused.Insert(0, ($"{module.First().Example.Id}", $"{why} {RepeatAdvice}"));
-                break;
+                interruption = stopped;
             }
+
+            var hasCalledHandler = request.WithHandler && done.Count > doneBefore;
+            if (hasCalledHandler && interruption is null or ReplayInterruptedException && pipeline.Modules.TryGetValue(module.Key!, out var declared))
+                await ReportHandlerAsync(declared, startMs, cancellation).ConfigureAwait(false);
+            if (interruption is not null) break;
         }
 
         // The id of a closed call is no mistake if it has selected open dependents.
@@ -74,20 +81,19 @@ internal sealed class FailedCallRun(DeadLetterRequest request, ReplayShard shard
     private async Task RunModuleAsync(string module, long untilMs, CancellationToken cancellation)
     {
         List<DeadLetter> step = [];
-        var (size, limited, doneBefore, startMs) = (16, 0, done.Count, time.GetUtcNow().ToUnixTimeMilliseconds());
+        var (size, limited) = (16, 0);
         await foreach (var call in SelectAsync(module, untilMs, cancellation).ConfigureAwait(false))
         {
             var endsBatch = call.Call!.Batch.Length == 0 || call.Call.Batch != step.LastOrDefault()?.Call!.Batch;
             var isLimited = IsLimited(call);
             var isFull = step.Count == StepMax || (isLimited && left > 0 && limited == left);
             if (isFull || (step.Count >= size && endsBatch)) await FinishStepAsync().ConfigureAwait(false);
-            if (!isLimited || limited++ < left) step.Add(call);
+            if (isLimited) limited++;
+            if (!isLimited || limited <= left) step.Add(call);
             else hasMore = true;
         }
 
         await FinishStepAsync().ConfigureAwait(false);
-        if (request.WithHandler && done.Count > doneBefore && pipeline.Modules.TryGetValue(module, out var declared))
-            await ReportHandlerAsync(declared, startMs, cancellation).ConfigureAwait(false);
 
         async Task FinishStepAsync()
         {
@@ -198,8 +204,9 @@ internal sealed class FailedCallRun(DeadLetterRequest request, ReplayShard shard
         {
             var hasOtherTrigger = reader.IntervalMs is not null || reader.Topics.Any(topic => topic != output && pipeline.Calls(topic, reader));
             if (!hasOtherTrigger && pipeline.IsLocalOutput(output) && pipeline.Triggers(output, reader)) continue;
-            warnings.Add($"Module {reader.Name} may have results that are missing or based on an older result of {module.Name}, and that have no dead letter. "
-                + $"To restore them, use: analytics recompute --module {reader.Name}");
+            warnings.Add($"Module {reader.Name} may have missing or outdated results, because calls of {module.Name} failed. "
+                + $"These results have no dead letters. To restore them, run: analytics recompute --module {reader.Name} --since TIME --publish"
+                + (reader.Handler is null ? "" : " --with-handler"));
         }
     }
 
