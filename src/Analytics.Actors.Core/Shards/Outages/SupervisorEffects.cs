@@ -30,6 +30,7 @@ internal sealed record ReportEvidence(FailureEvidence Evidence) : SupervisorEffe
 }
 
 /// <summary>A node holds back calls of a dependency, so their stations cannot yet show whether this module has an outage too.</summary>
+/// <remarks>Evidence for no station counts too, because the held calls only begin to run then.</remarks>
 internal sealed record ReportFailingDependency(string ModuleName) : SupervisorEffect(ModuleName);
 
 internal enum ProbeKind
