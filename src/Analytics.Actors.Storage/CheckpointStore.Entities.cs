@@ -47,6 +47,23 @@ internal abstract partial class CheckpointStore
         },
         cancellation);
 
+    /// <summary>Returns the keys of <see cref="ReadBySuffixAsync"/> without reading the states.</summary>
+    public async ValueTask<IReadOnlyList<string>> ReadKeysAsync(ShardId shard, EntityKind kind, IReadOnlyList<string> suffixes, CancellationToken cancellation)
+    {
+        IReadOnlyList<EntityState> found = [];
+        await ReadWithChangesAsync(
+            shard, kind, keys: null,
+            async (session, _, changed) =>
+            {
+                changed.RemoveAll(entity => !suffixes.Any(suffix => entity.Key.EndsWith(suffix, StringComparison.Ordinal)));
+                found = ShardChanges.Merge(await ShardStateReader.ReadBySuffixAsync(session, null, shard, kind, suffixes).ConfigureAwait(false), changed);
+                // A patch cannot be applied to a row without its state.
+                return [];
+            },
+            cancellation).ConfigureAwait(false);
+        return [.. found.Select(entity => entity.Key)];
+    }
+
     private async ValueTask<IReadOnlyList<EntityState>> ReadWithChangesAsync(
         ShardId shard, EntityKind kind, IReadOnlyList<string>? keys, EntityQuery query, CancellationToken cancellation)
     {

@@ -69,8 +69,7 @@ internal static class ShardStateReader
     public static async ValueTask<IReadOnlyList<EntityState>> ReadPageAsync(
         StoreSession session, PatchReader? patches, ShardId shard, EntityKind kind, string? after, int limit)
     {
-        var columns = patches is null ? "kind, key" : EntityColumns(session, kind);
-        Func<ISqlRow, EntityState> entity = patches is not null ? patches.Read : row => new EntityState((EntityKind)row.Integer(0), row.Key(1), []);
+        var (columns, entity) = ReaderOf(session, patches, kind);
         // The first page needs its own statement, because a comparison with "" would skip the empty key.
         return after is null
             ? await session.ReadAsync(
@@ -82,13 +81,13 @@ internal static class ShardStateReader
     }
 
     public static async ValueTask<IReadOnlyList<EntityState>> ReadBySuffixAsync(
-        StoreSession session, PatchReader patches, ShardId shard, EntityKind kind, IReadOnlyList<string> suffixes)
+        StoreSession session, PatchReader? patches, ShardId shard, EntityKind kind, IReadOnlyList<string> suffixes)
     {
         if (suffixes.Count == 0) return [];
         var conditions = string.Join(" OR ", suffixes.Select((_, index) => session.KeyEndsWith($"${index + 3}")));
         SqlValue[] values = [shard.Value, (int)kind, .. suffixes.Select(suffix => (SqlValue)Encoding.UTF8.GetBytes(suffix))];
-        return await session.ReadAsync(
-            $"SELECT {EntityColumns(session, kind)} FROM entity WHERE shard = $1 AND kind = $2 AND ({conditions}) ORDER BY key", patches.Read, values)
+        var (columns, entity) = ReaderOf(session, patches, kind);
+        return await session.ReadAsync($"SELECT {columns} FROM entity WHERE shard = $1 AND kind = $2 AND ({conditions}) ORDER BY key", entity, values)
             .ConfigureAwait(false);
     }
 
@@ -109,6 +108,9 @@ internal static class ShardStateReader
     public static List<ShardDedup> QueryDedupOffsets(StoreSession session) => session.Query(
         $"SELECT {DedupColumns}, shard FROM mark ORDER BY shard, log_topic, log_partition, source",
         row => new ShardDedup(row.Shard(8), ToDedupState(row)));
+
+    private static (string Columns, Func<ISqlRow, EntityState> Read) ReaderOf(StoreSession session, PatchReader? patches, EntityKind kind) =>
+        patches is null ? ("kind, key", row => new EntityState(kind, row.Key(1), [])) : (EntityColumns(session, kind), patches.Read);
 
     private static string EntityColumns(StoreSession session, EntityKind kind) => PatchReader.Columns(session.HasPatches && PatchRows.MayHavePatch(kind));
 
