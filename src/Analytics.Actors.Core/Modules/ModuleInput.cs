@@ -112,6 +112,11 @@ public sealed class ModuleInput
     /// </summary>
     public ReadOnlyMemory<byte> State { get; init; }
 
+    /// <summary>
+    /// True if the call only compares two versions of the module for a deployment. Its result and its state are discarded, so skip any side effect.
+    /// </summary>
+    public bool IsRehearsal { get; init; }
+
     /// <summary>The fragments in merge order. The creator of the input omits topics that contribute nothing.</summary>
     public IReadOnlyList<TopicFragment> Fragments => fragments;
 

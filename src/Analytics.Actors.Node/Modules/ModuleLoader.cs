@@ -34,6 +34,9 @@ internal sealed class ModuleLoader(
     /// <summary>The unpacked archives. They are needed only for a pipeline with deployed code.</summary>
     public CodeCache? Archives { get; init; }
 
+    /// <summary>Returns the <see cref="PythonCode.Sources"/> of a module.</summary>
+    public Func<string, IReadOnlyDictionary<string, string>?>? SourcesOf { get; init; }
+
     /// <summary>Loads and returns the pipeline's enabled modules that have code. A module that cannot be loaded fails every call with the reason.</summary>
     public IReadOnlyDictionary<string, IModule> Use(PipelineConfiguration pipeline)
     {
@@ -264,7 +267,7 @@ internal sealed class ModuleLoader(
             if (IsWindows) throw new ModuleLoadException(WindowsAdvice);
             var python = new PythonCode(CodeFinder.FindPython(module.Python, code), folder, settings, tables)
             {
-                Files = files, Declaration = ModuleVersions.Declaration(module),
+                Files = files, Declaration = ModuleVersions.Declaration(module), Sources = SourcesOf?.Invoke(module.Name),
             };
             return new PythonModule(module, python, limitsOf(module.Pool), new WorkerLog(module.Name, logger, onWarning, time), time);
         }

@@ -38,6 +38,9 @@ internal sealed class RenewableModule(VersionedModule first, Func<VersionedModul
         new Thread(Load) { IsBackground = true, Name = "module-renewal" }.Start();
     }
 
+    /// <summary>Disposes the instance in the background, because the module's code may block.</summary>
+    public void Close() => _ = Task.Run(() => DisposeLaterAsync(current, TimeSpan.Zero));
+
     public IModule Take()
     {
         if (candidate is null) return current;
@@ -89,7 +92,7 @@ internal sealed class RenewableModule(VersionedModule first, Func<VersionedModul
 
     private void SetCandidate(VersionedModule? next)
     {
-        if (candidate is { } unused) _ = DisposeLaterAsync((unused.Code as HandlerModule)?.Handler ?? (object)unused.Code);
+        if (candidate is { } unused) _ = DisposeLaterAsync(unused, callTimeout);
         candidate = next;
         failures = 0;
         busy = default;
@@ -97,10 +100,11 @@ internal sealed class RenewableModule(VersionedModule first, Func<VersionedModul
     }
 
     // A long outage creates many instances, whose connections must not accumulate.
-    private async Task DisposeLaterAsync(object instance)
+    private async Task DisposeLaterAsync(VersionedModule unused, TimeSpan delay)
     {
+        var instance = (unused.Code as HandlerModule)?.Handler ?? (object)unused.Code;
         if (instance is not (IDisposable or IAsyncDisposable)) return;
-        await Task.Delay(callTimeout, time).ConfigureAwait(false);
+        await Task.Delay(delay, time).ConfigureAwait(false);
         try
         {
             if (instance is IAsyncDisposable asynchronous) await asynchronous.DisposeAsync().ConfigureAwait(false);

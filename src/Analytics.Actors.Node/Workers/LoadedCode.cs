@@ -16,6 +16,9 @@ internal sealed record LoadedCode(string Version, string? Python, string? Label,
     /// <summary>True if the function receives the private state.</summary>
     public bool TakesState { get; private init; }
 
+    /// <summary>The versions of the imported libraries by name. Only the processes of a rehearsal report them.</summary>
+    public Dictionary<string, string> Libraries { get; private init; } = [];
+
     public static LoadedCode Parse(byte[] payload)
     {
         using var document = JsonDocument.Parse(payload);
@@ -29,6 +32,7 @@ internal sealed record LoadedCode(string Version, string? Python, string? Label,
             report.TryGetProperty("hints", out var hints) ? [.. hints.EnumerateArray().Select(hint => hint.GetString()!)] : null)
         {
             UnusedSettings = report.TryGetProperty("unusedSettings", out var unused) ? [.. unused.EnumerateArray().Select(key => key.GetString()!)] : [],
+            Libraries = report.TryGetProperty("libraries", out var libraries) ? libraries.Deserialize<Dictionary<string, string>>()! : [],
             TakesState = report.TryGetProperty("takesState", out var takesState) && takesState.GetBoolean(),
         };
     }

@@ -19,6 +19,9 @@ internal sealed record PythonCode(string Interpreter, string Folder, string? Set
 
     /// <summary>The part of the version that comes from the pipeline. It contains no secrets.</summary>
     public string Declaration { get; init; } = "";
+
+    /// <summary>The <see cref="LoadedCode.Sources"/> to run instead of the files, or null.</summary>
+    public IReadOnlyDictionary<string, string>? Sources { get; init; }
 }
 
 /// <summary>A Python module. Its calls run in dedicated worker processes.</summary>
@@ -32,7 +35,7 @@ internal sealed class PythonModule : IExecutorModule, IRenewable, IAsyncDisposab
     {
         this.module = module;
         Workers = new WorkerGroup(
-            limits, listener => new WorkerProcess(Start(code.Interpreter, limits.Terminal), Define(code, limits.Threads), listener, module.Arrays),
+            limits, listener => new WorkerProcess(Start(code.Interpreter, limits), Define(code, limits.Threads), listener, module.Arrays),
             log, time, () => WorkerProcess.MemoryShare, isVectorized: module.MaxStations > 0);
     }
 
@@ -88,19 +91,21 @@ internal sealed class PythonModule : IExecutorModule, IRenewable, IAsyncDisposab
         ["vectorized"] = module.MaxStations > 0,
         ["files"] = JsonSerializer.SerializeToNode(code.Files),
         ["declaration"] = code.Declaration,
-        ["sources"] = JsonSerializer.SerializeToNode(Workers.PinnedSources),
+        ["sources"] = JsonSerializer.SerializeToNode(code.Sources ?? Workers.PinnedSources),
         ["stateBytesMax"] = ModuleResult.StateBytesMax,
     }.ToJsonString());
 
-    private ProcessStartInfo Start(string interpreter, WorkerTerminal? terminal)
+    private ProcessStartInfo Start(string interpreter, WorkerLimits limits)
     {
-        string[] descriptors = terminal is null ? [] : [$"{terminal.Input}", $"{terminal.Output}"];
+        string[] descriptors = limits.Terminal is not { } terminal ? [] : [$"{terminal.Input}", $"{terminal.Output}"];
         // As an argument, the module name appears in process listings.
         var start = new ProcessStartInfo(interpreter, [Path.Combine(AppContext.BaseDirectory, "python", "analytics_worker.py"), Name, .. descriptors])
         {
             RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true, UseShellExecute = false,
         };
-        return NodeVariables.WithoutNodeVariables(start);
+        NodeVariables.WithoutNodeVariables(start);
+        if (limits.IsRehearsal) start.Environment["ANALYTICS_REHEARSAL"] = "1";
+        return start;
     }
 }
 

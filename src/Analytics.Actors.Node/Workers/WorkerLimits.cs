@@ -8,6 +8,9 @@ internal sealed record WorkerLimits(int Processes, int Threads, long? MemoryByte
 {
     /// <summary>Set if the process runs under an interactive debugger. It then has no limits on time and memory.</summary>
     public WorkerTerminal? Terminal { get; init; }
+
+    /// <summary>True if the processes serve a rehearsal. They tell the module so, and have a lower priority than live workers.</summary>
+    public bool IsRehearsal { get; init; }
 }
 
 /// <summary>The file descriptors with which a debugger reads and writes. The worker process must be able to inherit them.</summary>

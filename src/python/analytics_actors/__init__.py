@@ -28,7 +28,9 @@ from contextvars import ContextVar
 from dataclasses import dataclass
 from typing import Annotated, Any, Dict, List, Optional, TypedDict, Union
 
-__all__ = ["DataQuality", "ModuleInput", "NoResult", "Outcome", "State", "StationResult", "traceparent"]
+from .rehearsal import is_rehearsal
+
+__all__ = ["DataQuality", "ModuleInput", "NoResult", "Outcome", "State", "StationResult", "is_rehearsal", "traceparent"]
 __version__ = "0.9.0"
 
 #: The private state of one station: a dict that the module changes in place. The node saves it when the call returns, and never uploads it.

@@ -9,10 +9,12 @@ from dataclasses import dataclass
 from types import ModuleType
 from typing import Any, Callable, Dict, List, Mapping, Optional
 
+from . import process
 from .arrays import require_numpy
 from .groups import GroupFunction, reject_group_signature, require_group_signature
 from .handlers import SettingsReader, bind_handler, require_handler
 from .protocol import read_input
+from .rehearsal import is_rehearsal, library_versions
 from .settings import SettingsError, declared
 from .state import attach_state, is_state, read_state
 from .versions import DataFiles, Sources, version_of
@@ -90,12 +92,19 @@ def load_module(definition: Mapping[str, Any], folder: str) -> LoadedModule:
     else:
         call = _bind_state(function, keywords, is_async, definition["stateBytesMax"]) if takes_state else _bind(function, keywords)
     label = getattr(module, "__version__", None)
+    libraries: Dict[str, str] = {}
+    if is_rehearsal():
+        libraries = library_versions(sources.imported_packages(), folder)
+        # Live workers go first. The time limit of the load still applied at their priority.
+        process.lower_priority()
+        process.raise_oom_score()
     return LoadedModule(call, is_async, loop, {
         "python": sys.version.split()[0],
         "version": version_of(definition["declaration"], sources, files),
         "label": label if isinstance(label, str) else None,
         "sources": sources.pinned(),
         "hints": hints,
+        "libraries": libraries,
         "takesState": takes_state,
         "unusedSettings": sorted(reader.unused),
     })

@@ -75,6 +75,10 @@ class Sources:
                             self.read(file)
                             break
 
+    def imported_packages(self) -> Set[str]:
+        """Return the top-level names in all import statements, including those that have not run yet."""
+        return {parts[0] for name, text in self.texts.items() for parts in _imports(text, name.split(os.sep)[:-1])}
+
     def pinned(self) -> Dict[str, str]:
         """Return the sources in the form that the constructor takes."""
         return {name: base64.b64encode(text).decode("ascii") for name, text in self.texts.items()}

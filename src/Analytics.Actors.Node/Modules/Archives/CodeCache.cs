@@ -17,6 +17,7 @@ internal sealed class CodeCache(bool isAllowed, CheckpointStore store, TimeProvi
 
     private readonly Lock gate = new();
     private readonly Dictionary<string, Copy> copies = new(StringComparer.Ordinal);
+    private readonly Dictionary<object, Deployment> held = [];
     private PrivateFolder? root;
     private long touchedAt = time.GetTimestamp();
     private bool isDisposed;
@@ -57,6 +58,16 @@ internal sealed class CodeCache(bool isAllowed, CheckpointStore store, TimeProvi
         {
             var copy = Request(hash);
             if (!IsUnpacked(FolderOf(hash))) copy.Problem = await DownloadAsync(hash, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Keeps the copies of a deployment until the holder passes null.</summary>
+    public void Hold(object holder, Deployment? deployment)
+    {
+        lock (gate)
+        {
+            if (deployment is null) held.Remove(holder);
+            else held[holder] = deployment;
         }
     }
 
@@ -101,7 +112,7 @@ internal sealed class CodeCache(bool isAllowed, CheckpointStore store, TimeProvi
         foreach (var (hash, copy) in copies)
         {
             var isWaiting = copy.IsWaiting && time.GetElapsedTime(copy.RequestedAt) < PreparedModule.Lifetime;
-            if (isWaiting || active.Contains(hash) || previous.Contains(hash)) continue;
+            if (isWaiting || active.Contains(hash) || previous.Contains(hash) || held.Values.Any(code => code.Archives.Contains(hash))) continue;
             copies.Remove(hash);
             if (root is not null) PrivateFolder.Remove(FolderOf(hash));
         }
@@ -116,7 +127,7 @@ internal sealed class CodeCache(bool isAllowed, CheckpointStore store, TimeProvi
         lock (gate)
         {
             if (!copies.TryGetValue(hash, out var copy)) copies.Add(hash, copy = new Copy());
-            (copy.IsWaiting, copy.RequestedAt) = (true, time.GetTimestamp());
+            (copy.IsWaiting, copy.RequestedAt) = (!active.Contains(hash), time.GetTimestamp());
             return copy;
         }
     }
