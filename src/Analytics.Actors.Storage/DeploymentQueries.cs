@@ -4,14 +4,17 @@ using Analytics.Actors.Core.Pipeline;
 
 namespace Analytics.Actors.Storage;
 
-/// <summary>The period after a deployment in which a suspension returns a changed module to its previous code.</summary>
+/// <summary>The period after a deployment in which new failures return a changed module to its previous code.</summary>
 /// <param name="Version">The version of the deployment.</param>
 /// <param name="PreviousVersion">The version with the code to return to, or 0 if there is none.</param>
 /// <param name="HasWorked">True once the new code has succeeded on a node.</param>
 internal sealed record CodeTrial(string Module, long Version, long PreviousVersion, string? PreviousArchive, bool HasWorked = false)
 {
-    /// <summary>A trial ends after this time, but not before the code has worked.</summary>
+    /// <summary>A trial ends this long after the first batch in which the code has worked.</summary>
     public static readonly TimeSpan Duration = TimeSpan.FromMinutes(10);
+
+    /// <summary>The ids of the errors that the operator has accepted. They contain no spaces.</summary>
+    public IReadOnlyList<string> Accepted { get; init; } = [];
 }
 
 /// <summary>The deployed code of a new configuration version.</summary>
@@ -71,9 +74,9 @@ internal static class DeploymentQueries
         foreach (var trial in deployment.Trials)
         {
             session.Add(
-                "INSERT INTO code_trial (module, version, previous_version, previous_archive, has_worked, started_ms) "
-                + $"VALUES ($1, $2, $3, $4, $5, {session.NowMs})",
-                trial.Module, trial.Version, trial.PreviousVersion, trial.PreviousArchive ?? "", trial.HasWorked);
+                "INSERT INTO code_trial (module, version, previous_version, previous_archive, has_worked, accepted, started_ms) "
+                + $"VALUES ($1, $2, $3, $4, $5, $6, {session.NowMs})",
+                trial.Module, trial.Version, trial.PreviousVersion, trial.PreviousArchive ?? "", trial.HasWorked, string.Join(' ', trial.Accepted));
         }
 
         var comment = change.Comment.Length == 0 ? "" : $" ({change.Comment})";
@@ -82,11 +85,16 @@ internal static class DeploymentQueries
     }
 
     public static ValueTask<List<CodeTrial>> ReadTrialsAsync(StoreSession session) => session.ReadAsync(
-        $"SELECT module, version, previous_version, previous_archive, has_worked FROM code_trial WHERE {IsOpen(session)} ORDER BY module",
-        row => new CodeTrial(row.Text(0), row.Integer(1), row.Integer(2), Archive(row, 3), row.Boolean(4)));
+        $"SELECT module, version, previous_version, previous_archive, has_worked, accepted FROM code_trial WHERE {IsOpen(session)} ORDER BY module",
+        row => new CodeTrial(row.Text(0), row.Integer(1), row.Integer(2), Archive(row, 3), row.Boolean(4))
+        {
+            Accepted = row.Text(5).Split(' ', StringSplitOptions.RemoveEmptyEntries),
+        });
 
-    public static void MarkWorked(StoreSession session, CodeTrial trial) =>
-        session.Add("UPDATE code_trial SET has_worked = $3 WHERE module = $1 AND version = $2", trial.Module, trial.Version, true);
+    /// <summary>Also restarts the period of the trial, unless it has ended.</summary>
+    public static void MarkWorked(StoreSession session, CodeTrial trial) => session.Add(
+        $"UPDATE code_trial SET has_worked = $3, started_ms = {session.NowMs} WHERE module = $1 AND version = $2 AND {IsOpen(session)}",
+        trial.Module, trial.Version, true);
 
     private static string IsOpen(StoreSession session) => $"(NOT has_worked OR {session.NowMs} - started_ms < {(long)CodeTrial.Duration.TotalMilliseconds})";
 

@@ -422,6 +422,7 @@ internal static class Migrations
                 CREATE INDEX dead_letter_window ON dead_letter (station, module, window_ms) WHERE state = 1 AND windows <> '';
                 CREATE INDEX IF NOT EXISTS dead_letter_open_record ON dead_letter (station) WHERE state = 1 AND form <> 0;
                 """),
+        new(19, "accepted failures", Sql: "ALTER TABLE code_trial ADD COLUMN accepted Text NOT NULL DEFAULT '';"),
     ];
 
     /// <summary>The first schema version that records previous store ids.</summary>

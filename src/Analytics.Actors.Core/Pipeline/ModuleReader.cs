@@ -74,6 +74,7 @@ internal static class ModuleReader
             Retries = (int)(section.Find("retries")?.Integer(0, RetriesMax) ?? 2),
             RetryDelayMs = section.Find("retryDelay")?.Duration() ?? 200,
             MaxPauseMs = ReadMaxPause(section.Find("maxPause")) ?? 3_600_000,
+            IsRehearsed = section.Find("rehearse")?.Flag() ?? true,
             Pool = section.Find("pool")?.Text("the name of a pool") ?? "default",
             Batch = ReadBatch(section, span),
             OutputTopic = ReadOutput(section, name),

@@ -623,6 +623,9 @@ internal sealed record ModuleConfiguration
 
     /// <summary>How long a suspension of the module may pause reading. With 0, the module is never suspended.</summary>
     public long MaxPauseMs { get; init; } = 3_600_000;
+
+    /// <summary>False if no rehearsal may call the module.</summary>
+    public bool IsRehearsed { get; init; } = true;
     public string Pool { get; init; } = "default";
     public BatchConfiguration Batch { get; init; } = new();
     public required string OutputTopic { get; init; }

@@ -10,7 +10,8 @@ namespace Analytics.Actors.Core.Routing;
 /// <param name="What">The affected topic or module, or "pipeline".</param>
 /// <param name="Change">The keys and values that change, as written in the pipeline file.</param>
 /// <param name="Effect">The effect on windows, calls, batches, routing and consumption.</param>
-internal sealed record PlannedChange(string What, string Change, string Effect);
+/// <param name="IsDestructive">True if stored data or pending calls are lost, which a rollback does not bring back.</param>
+internal sealed record PlannedChange(string What, string Change, string Effect, bool IsDestructive = false);
 
 /// <summary>
 /// Describes what would happen if the running group switched to another pipeline. The plan is a pure comparison of two valid pipelines.
@@ -44,7 +45,7 @@ internal sealed record ConfigurationPlan(
             else if (after is null)
                 changes.Add(new($"topic {name}", "removed",
                     "consumption stops at the current offsets. The topic's windows remain in the store unused, and station events in transit become "
-                    + "dead letters (unknown-topic). If you declare the topic again, consumption resumes where it stopped"));
+                    + "dead letters (unknown-topic). If you declare the topic again, consumption resumes where it stopped", before.OutputOf is null));
             else
             {
                 var written = new SectionDiff(SharedSources.Declaration(old, name), SharedSources.Declaration(given, name));
@@ -62,8 +63,9 @@ internal sealed record ConfigurationPlan(
             var isAdded = before.ValueKind == JsonValueKind.Undefined;
             var isRemoved = after.ValueKind == JsonValueKind.Undefined;
             if (!isAdded && !isRemoved && JsonElement.DeepEquals(before, after)) continue;
+            var moves = DescribeMoves(from, to, window);
             changes.Add(new($"lookup {window.Lookup.Name}", isAdded ? "added" : isRemoved ? "removed" : "changed",
-                "applies to new records, and to the items that devices hold" + DescribeMoves(from, to, window)));
+                "applies to new records, and to the items that devices hold" + moves, moves.Length > 0));
         }
 
         foreach (var source in to.Topics.Values.Where(topic => topic.View is { HasTimers: true }).Select(view => view.SourceName).Distinct())
@@ -86,7 +88,8 @@ internal sealed record ConfigurationPlan(
             // Retention also applies to a module that is disabled or removed.
             if (before is not null && before.HistoryMs != after?.HistoryMs)
                 changes.Add(new(
-                    what, after is null ? "history" : Written("modules", name).Of("history"), DescribeHistoryChange(after?.HistoryMs, to)));
+                    what, after is null ? "history" : Written("modules", name).Of("history"), DescribeHistoryChange(after?.HistoryMs, to),
+                    before.HistoryMs > (after?.HistoryMs ?? 0)));
             if (!ran && runs)
                 changes.Add(new(what, before is null ? "added" : "enabled",
                     $"calls start with {Topics(after!)}; {Batches(after!)}; results are written to {after!.OutputTopic}"
@@ -95,7 +98,7 @@ internal sealed record ConfigurationPlan(
                 changes.Add(new(what, after is null ? "removed" : "disabled",
                     "calls stop. Each pending call completes once with no result, and the module's open batches close without those results"
                     + (before!.Handler is null
-                        ? "" : ". Each pending handler call becomes a dead letter (handler-failed) that holds its results")));
+                        ? "" : ". Each pending handler call becomes a dead letter (handler-failed) that holds its results"), true));
             else if (before is not null && after is not null) CompareModules(before, after, Written("modules", name), changes);
         }
 
@@ -138,8 +141,9 @@ internal sealed record ConfigurationPlan(
             != (after.SourceName, after.Transform, after.Entries?.Rule, after.View?.Name, after.Lookup?.Name))
         {
             var protocol = IDeviceProtocol.Instance;
+            var moves = DescribeLookupChange(before, after);
             changes.Add(new(what, written.Of(["source", "transform", .. protocol.FormatKeys, protocol.Key, "station"]),
-                "takes effect at a specific offset in each partition" + DescribeLookupChange(before, after)));
+                "takes effect at a specific offset in each partition" + moves, moves.Length > 0 && before.Lookup is not null));
         }
 
         if ((before.IdField, before.LatenessMs, before.IncludesOpenPeriod, before.TriggersOnPeriod, before.ClosesByClock)
@@ -154,19 +158,20 @@ internal sealed record ConfigurationPlan(
             changes.Add(new(what, written.Of("time", "maxAhead"), "applies to new records"));
         var isOtherShape = before.Mode != after.Mode || before.Shape != after.Shape || before.DeviceField != after.DeviceField
             || before.Grid?.IsSampled != after.Grid?.IsSampled;
+        var isCleared = KindOf(before) != KindOf(after) || before.Grid?.IsSampled != after.Grid?.IsSampled;
         if (isOtherShape)
             changes.Add(new(what, written.Of("mode", "shape", "device"),
-                KindOf(before) == KindOf(after) && before.Grid?.IsSampled == after.Grid?.IsSampled
-                    ? "windows keep the data that is still compatible" : "windows are cleared, because their type changes"));
+                isCleared ? "windows are cleared, because their type changes" : "windows keep the data that is still compatible", isCleared));
         if (before.Window != after.Window)
             changes.Add(new(what, written.Of("window"),
-                after.Window > before.Window ? "windows keep their data and grow" : "windows are truncated to the newest entries"));
+                after.Window > before.Window ? "windows keep their data and grow" : "windows are truncated to the newest entries", after.Window < before.Window));
         if (before.PeriodMs != after.PeriodMs || before.Align != after.Align)
-            changes.Add(new(what, written.Of("period", "align"), "window rows that do not align with the new periods are dropped"));
+            changes.Add(new(what, written.Of("period", "align"), "window rows that do not align with the new periods are dropped", true));
         if (before.TimeZone != after.TimeZone)
             changes.Add(new(what, written.Of("timeZone"),
                 "applies to new timestamps without a time zone. Timestamps that are already in windows do not change"));
-        if (before.TtlMs != after.TtlMs) changes.Add(new(what, written.Of("ttl"), "entries older than the ttl are dropped"));
+        if (before.TtlMs != after.TtlMs)
+            changes.Add(new(what, written.Of("ttl"), "entries older than the ttl are dropped", after.TtlMs < (before.TtlMs ?? long.MaxValue)));
         if (before.Triggers != after.Triggers)
             changes.Add(new(what, written.Of("triggers"),
                 after.Triggers ? "its records trigger module calls" : "its records stop triggering module calls"));

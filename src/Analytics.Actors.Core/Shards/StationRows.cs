@@ -162,7 +162,7 @@ internal static class StationRows
 
     private static string RowName(string topic, int number) => number == 0 ? topic : FormattableString.Invariant($"{topic}#{number}");
 
-    private static Func<int, byte[]?>? ExtraRowsOf(TopicConfiguration topic, EntityState first, IEnumerable<EntityState> rows) =>
+    public static Func<int, byte[]?>? ExtraRowsOf(TopicConfiguration topic, EntityState first, IEnumerable<EntityState> rows) =>
         TopicWindows.RowCountOf(topic) == 1 ? null
         : number => rows.Where(row => row.Kind == EntityKind.Window && row.Key == RowName(first.Key, number)).Select(row => row.State)
             .FirstOrDefault();

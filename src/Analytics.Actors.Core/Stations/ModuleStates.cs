@@ -39,10 +39,14 @@ internal sealed class ModuleStates
     /// <summary>Applies the state that a successful call returned: one valid JSON object. An object without fields deletes the state.</summary>
     public static void Store(Station station, string module, ReadOnlySpan<byte> json, long nowMs)
     {
-        var whitespace = " \t\r\n"u8;
-        var hasFields = !json.Trim(whitespace)[1..^1].Trim(whitespace).IsEmpty;
-        if (hasFields) (station.States ??= new ModuleStates()).Set(module, json, nowMs);
+        if (HasFields(json)) (station.States ??= new ModuleStates()).Set(module, json, nowMs);
         else station.States?.Set(module, [], nowMs);
+    }
+
+    public static bool HasFields(ReadOnlySpan<byte> json)
+    {
+        var whitespace = " \t\r\n"u8;
+        return !json.Trim(whitespace)[1..^1].Trim(whitespace).IsEmpty;
     }
 
     /// <summary>Starts the retention when the station has lost its data, cancels it when data returns, and deletes the states when it ends.</summary>

@@ -26,7 +26,7 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
     private readonly AdmittedCalls calls = new(host);
     private readonly OutageEvidence evidence = new(name, node, host);
     private readonly ProbeRunner probes = new(host);
-    private CodeVerdict verdict = new();
+    private (bool IsReplacement, long? FirstRecordMs, long Successes, long Failures) code;
     private CircuitState state;
     private long stateSinceMs, lingerUntilMs;
     private ModuleConfiguration? module;
@@ -37,20 +37,26 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
     // Set in the states Open and HalfOpen.
     private Suspension? suspension;
 
-    public CodeStatus Status => new(verdict.WasCalled, verdict.Successes, verdict.Failures, verdict.Error, calls.Repeated, calls.Failed);
+    public CodeStatus Status => new(code.FirstRecordMs, code.Successes, code.Failures, calls.Repeated, calls.Failed);
 
     public bool HasCalls => calls.Running.Count > 0;
+
+    private bool IsUnproven => code is { IsReplacement: true, Successes: 0 };
 
     private bool MaySuspend => module?.MaxPauseMs > 0 && state != CircuitState.Disabled;
 
     private long? VerifiedByMs => state == CircuitState.Verifying ? stateSinceMs + (2 * module!.CallTimeoutMs) : null;
+
+    /// <summary>Returns true if the module is suspended, or if a call for this or an older record has no final outcome yet.</summary>
+    public bool IsBusyWith(long recordMs) =>
+        suspension is not null || calls.Running.Concat(calls.Withheld.Select(failure => failure.Call)).Any(call => call.PlausibleRecordMs <= recordMs);
 
     /// <summary>Returns true if the host must run the call.</summary>
     public bool Admit(ModuleCall call)
     {
         module = call.Module;
         evidence.Messenger = call.Id.Shard;
-        verdict.WasCalled = true;
+        code.FirstRecordMs ??= call.PlausibleRecordMs;
         if ((suspension is null ? probes.OutcomeOf(call) : CallOutcome.Deferred) is { } outcome)
         {
             host.Post(new CallReturned(call.Id, outcome, true));
@@ -58,7 +64,7 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
         }
 
         // Code that hangs shows no failure before its first batches are overdue.
-        if (verdict.IsUnproven && call.HasWorked && MaySuspend) host.Post(new CallDoubted(call.Id, HasEnded: false));
+        if (IsUnproven && call.HasWorked && MaySuspend) host.Post(new CallDoubted(call.Id, HasEnded: false));
         calls.Add(call);
         return !probes.TryDelay(call);
     }
@@ -109,12 +115,12 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
     /// <summary>Repeats the calls that fail with the previous code, ends a skip, and probes the new code at once if the module is suspended.</summary>
     public void CodeReplaced(long nowMs)
     {
-        var mayHang = verdict.IsUnproven || suspension is not null || calls.Withheld.Exists(failure => failure.Outcome.Kind == CallOutcomeKind.Timeout);
+        var mayHang = IsUnproven || suspension is not null || calls.Withheld.Exists(failure => failure.Outcome.Kind == CallOutcomeKind.Timeout);
         calls.CodeReplaced(cancelsRunning: mayHang && module?.MaxPauseMs > 0);
         probes.Abandon(call => !calls.Running.Contains(call));
         probes.Reset();
         host.Withdraw(name);
-        verdict = new CodeVerdict { IsReplacement = true };
+        code = (true, null, 0, 0);
         if (suspension is null) evidence.Clear();
         evidence.CountsAllStations |= state == CircuitState.Disabled;
         suspension?.ProbeAtOnce(nowMs);
@@ -165,10 +171,8 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
             foreach (var failure in !MaySuspend || IsQuiet() ? calls.TakeWithheld(_ => true) : [])
                 Settle(failure, isUndecided: failure is { Releases: false, Call.Module.HandlerOf: not null }, nowMs);
         }
-        // The first stations of a record may all be bad, so errors are left to the probes. Probes of code that hangs would take too long.
-        else if (!probes.HasSucceededFor(evidence.NewestRecordMs)) Trip(blamesCode: lastFailure.Kind == CallOutcomeKind.Timeout, nowMs);
         // Calls that hang can keep the control call from starting.
-        else if (nowMs >= VerifiedByMs) Trip(blamesCode: false, nowMs);
+        else if (!probes.HasSucceededFor(evidence.NewestRecordMs) || nowMs >= VerifiedByMs) Trip(nowMs);
         else if (calls.Withheld.Count > 0)
         {
             if (state == CircuitState.Closed) Raise(CircuitEvent.Suspected, nowMs);
@@ -184,7 +188,7 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
         var isPremature = call.IsRepeat && nowMs - lastSuccess?.EndMs < LingerMs && AwaitsNewerRecord(failure, nowMs);
         if (isPremature) lingerUntilMs = Math.Max(lingerUntilMs, lastSuccess!.Value.EndMs + LingerMs);
         else AddEvidence(call, nowMs);
-        if (suspension is null && MaySuspend && failure.Outcome.IsUnloadable) Trip(blamesCode: true, nowMs);
+        if (suspension is null && MaySuspend && failure.Outcome.IsUnloadable) Trip(nowMs);
         // No other call runs beside an isolated one, so no evidence can arrive. Its repetition is an ordinary call.
         if (suspension is not null || (MaySuspend && call is { IsIsolated: true, HasWorked: true })) calls.Defer(failure);
         else if (!failure.IsFinal) calls.Post(failure);
@@ -199,7 +203,6 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
         if (outcome.Kind == CallOutcomeKind.Deferred) return;
         lastFailure = outcome;
         AddEvidence(call, nowMs);
-        if (!HasCalls) verdict.ProbeFailed(lastFailure.Reason);
         host.Renew(name);
     }
 
@@ -225,7 +228,7 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
         streak = null;
         evidence.CountsAllStations = false;
         probes.Succeeded(call, nowMs);
-        verdict.Succeeded();
+        code.Successes++;
         Resume(SuspensionEnd.Success, nowMs);
         if (calls.Withheld.Count > 0 && isReviewDue) SettleRefuted(wasSlow, previousStartMs, nowMs);
     }
@@ -255,15 +258,14 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
         var isDuringOutage = state == CircuitState.Disabled || evidence.Count >= OutageEvidence.StationsNeeded;
         streak ??= new FailureStreak(nowMs);
         if (streak.Add(failure.Call, isDuringOutage, nowMs - lastSuccess?.EndMs < PatienceMs)) host.Renew(name);
-        verdict.Failures++;
+        code.Failures++;
         calls.Post(failure);
     }
 
-    private void Trip(bool blamesCode, long nowMs)
+    private void Trip(long nowMs)
     {
         Raise(CircuitEvent.Tripped, nowMs);
         suspension = new Suspension(name, host, probes, nowMs);
-        if (blamesCode) verdict.Error = lastFailure.Reason;
         host.Post(new ModuleSuspended(name));
         host.Report(new SuspensionBegan(name, lastFailure.Reason));
         calls.TakeWithheld(_ => true).ForEach(calls.Defer);

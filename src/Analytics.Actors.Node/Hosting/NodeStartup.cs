@@ -84,7 +84,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
 
             var sources = options.Roles.Shard ? CreateSources(settings, found.IsEmbedded ? dependencies.Kafka.WithShortFetchWait() : dependencies.Kafka) : null;
             var node = Assemble(settings, outputs, pool, sources);
-            var rollback = new AutomaticRollback(context, pool, node.Admin.Configurations);
+            var rollback = node.Admin.Deployments.Rollback;
             await rollback.ReviewCrashAsync(predecessor, startedAt, node.ConfigurationWatcher.CatchUpAsync, cancellation).ConfigureAwait(false);
             return Start(node, rollback);
         }
@@ -103,7 +103,6 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         var updater = new SettingsUpdater(context, settings, outputs, pool, sources?.Opener, TopicsToRead, limits);
         var watcher = new ConfigurationWatcher(settings.Value, versions, dependencies.Store, router, updater, context.Observer);
         var configurations = new ConfigurationService(context, connections, watcher, versions);
-        pool?.Suspended += watcher.Refresh;
         var isolation = new IsolationHub(router.ExecutorCount, (executor, message) => router.MailboxOf(executor).Post(message));
         var targets = new EffectTargets(dependencies.Store, outputs, sources?.Hub, pool, isolation, connections.Membership, watcher);
         var executors = new ShardExecutors(

@@ -30,6 +30,8 @@ internal sealed record CliContext(TimeProvider Time, bool IsRedrawn)
     /// <summary>True if a user at a terminal can answer a prompt.</summary>
     public bool IsInteractive { get; init; }
 
+    public Func<string?> ReadLine { get; init; } = () => Console.In.ReadLine();
+
     /// <summary>
     /// Lengthens the timeouts of requests to nodes and brokers. Tests set it, so that a stalled machine does not change their result.
     /// </summary>
@@ -145,9 +147,13 @@ internal sealed class ApiView
         if (isConfirmed) return;
         if (!context.IsInteractive) throw new BadArgumentsException($"{question} Add --yes to confirm.");
         await parse.InvocationConfiguration.Output.WriteAsync($"{question} Continue? [y/N] ").ConfigureAwait(false);
-        var reply = await Console.In.ReadLineAsync(cancellation).ConfigureAwait(false);
+        var reply = await Task.Run(context.ReadLine, cancellation).WaitAsync(cancellation).ConfigureAwait(false);
         if (reply?.Trim().ToLowerInvariant() is not ("y" or "yes")) throw new BadArgumentsException("Canceled. Nothing was changed.");
     }
+
+    /// <summary>Asks in a terminal. Elsewhere it only warns, because the scripts for earlier releases pass no confirmation.</summary>
+    public Task AskOrWarnAsync(ParseResult parse, bool isConfirmed, string text, CancellationToken cancellation) => context.IsInteractive && !isConfirmed
+        ? ConfirmAsync(parse, false, text, cancellation) : parse.InvocationConfiguration.Error.WriteLineAsync(Fit($"Warning: {text}"));
 
     public static Option<bool> YesOption() => new("--yes") { Description = "Do not ask for confirmation." };
 

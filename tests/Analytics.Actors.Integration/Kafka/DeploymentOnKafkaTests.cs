@@ -18,8 +18,8 @@ public sealed class DeploymentOnKafkaTests(SharedKafka kafka) : IAsyncLifetime
         {
           {{Topics}},
           "modules": {
-            "evaluation_model": { "topics": ["FEED"], "code": "python:model:f", "callTimeout": "5s", "batch": { "deadline": "10min" } },
-            "station_guidance": { "dependsOn": ["evaluation_model"], "code": "python:after:f", "batch": { "deadline": "10min" } }
+            "evaluation_model": { "topics": ["FEED"], "code": "python:model:f", "callTimeout": "5s" },
+            "station_guidance": { "dependsOn": ["evaluation_model"], "code": "python:after:f" }
           }
         }
         """;
@@ -60,11 +60,12 @@ public sealed class DeploymentOnKafkaTests(SharedKafka kafka) : IAsyncLifetime
         await BeginAsync();
         (await DeployAsync("good", 0)).ShouldMatch(@"Version 3: evaluation_model \w+ -> \w+ \(2 files, 1 KB\). Loaded on 3 of 3 nodes.\s+evaluation_model works.");
         (await DeployAsync("bad", 2, atImport: "import missing_library")).ShouldMatch("on node-3: .*missing_library(?s:.*)Version 3 remains active");
-        (await DeployAsync("bad", 1, inCall: "raise ValueError('broken')")).ShouldMatch("rolled back to the code of version 3(?s:.*)none was lost");
+        (await DeployAsync("bad", 1, inCall: "raise ValueError('broken')", options: "--no-rehearsal"))
+            .ShouldMatch("rolled back to the code of version 3(?s:.*)none was lost");
 
         // The rollback does not depend on the command.
         Write("bad", inCall: "time.sleep(3600)");
-        using (var interrupted = await StartDeployAsync())
+        using (var interrupted = await StartDeployAsync("--no-rehearsal"))
         {
             await interrupted.LineAsync(line => line.StartsWith("Version 6:", StringComparison.Ordinal), Limit);
             interrupted.Send(Signal.Kill);
@@ -73,6 +74,38 @@ public sealed class DeploymentOnKafkaTests(SharedKafka kafka) : IAsyncLifetime
         await Wait.UntilAsync(() => cluster.Nodes.Sum(node => node.Logged("ModuleRolledBack: ")) == 2, Limit, cluster.State);
         (await RequireWholeUploadsAsync()).ShouldBe("good");
         (await cluster.Nodes[0].GetAsync("api/v1/config"))!.Value.GetProperty("current").GetInt32().ShouldBe(7);
+    }
+
+    [RealKafkaFact]
+    public async Task Rehearsals_change_no_upload_and_no_state_and_leave_no_worker_behind()
+    {
+        await BeginAsync();
+        (await DeployAsync("good", 0, options: "--dry-run")).ShouldContain($"Rehearsed on {Stations} of {Stations} stations");
+        (await DeployAsync("bad", 2, inCall: "state['calls'] *= 1000", options: "--strict")).ShouldContain("SUSPICIOUS");
+        (await DeployAsync("bad", 2, inCall: "assert int(station_id[1:]) % 5")).ShouldMatch("failed +0 +5 +NEW FAILURE");
+        foreach (var node in cluster.Nodes)
+        {
+            (node.Logged("ModuleRaised"), node.Logged("ModuleSuspended")).ShouldBe((0, 0));
+            (await node.GetAsync("api/v1/dead-letters"))!.Value.GetArrayLength().ShouldBe(0);
+        }
+
+        // First the command dies, and then the node that has received it.
+        foreach (var killsNode in (bool[])[false, true])
+        {
+            var marks = Directory.CreateDirectory(project.File($"workers-{killsNode}"));
+            Write("bad", inCall: $"open(r'{marks.FullName}/' + str(os.getpid()), 'w').close(); time.sleep(3600)");
+            await File.WriteAllTextAsync(project.File("pipeline.json"), Pipeline.Replace("\"5s\"", "\"1h\""));
+            using var command = await StartDeployAsync();
+            await Wait.UntilAsync(() => marks.GetFiles().Length == 3, Limit, cluster.State);
+            await cluster.FlowsAsync(3);
+            if (killsNode) await cluster.Nodes[0].EndAsync(Signal.Kill);
+            else command.Send(Signal.Kill);
+            // A zombie has no working directory.
+            await Wait.UntilAsync(() => !marks.GetFiles().Any(mark => Directory.Exists($"/proc/{mark.Name}/cwd/.")), Limit, cluster.State);
+        }
+
+        (await RequireWholeUploadsAsync()).ShouldBe("first");
+        UploadsOf(Cluster.Guidance).SelectMany(stations => stations).ShouldAllBe(result => $"{result!["tag"]}" == "first");
     }
 
     [RealKafkaFact]
@@ -86,7 +119,7 @@ public sealed class DeploymentOnKafkaTests(SharedKafka kafka) : IAsyncLifetime
         // The node may have received the request, but it cannot have responded.
         await dying.EndAsync(Signal.Kill);
         await File.WriteAllTextAsync($"{gate}.done", "");
-        (await deploying).ShouldMatch(@"Loaded on 2 of 3 nodes.\s+node-3 is not running");
+        (await deploying).ShouldMatch(@"node-3 has stopped during the rehearsal(?s:.*)Loaded on 2 of 3 nodes.\s+node-3 is not running");
         (await DeployAsync("third", 0)).ShouldContain("Loaded on 2 of");
 
         await cluster.SettledAsync(Limit, cluster.Nodes[0], cluster.Nodes[1], Start("node-3"), Start("node-4"));
@@ -109,7 +142,7 @@ public sealed class DeploymentOnKafkaTests(SharedKafka kafka) : IAsyncLifetime
         foreach (var library in assembly.GetReferencedAssemblies().Select(name => Path.Combine(AppContext.BaseDirectory, $"{name.Name}.dll")).Where(File.Exists))
             File.Copy(library, project.File($"modules/{Path.GetFileName(library)}"));
         await File.WriteAllTextAsync(project.File("pipeline.json"), Pipeline.Replace("python:model:f", $"csharp:Fatal.dll#{typeof(FatalDeployedModule).FullName}"));
-        (await DeployAsync("first", 1)).ShouldContain("Version 3 was stored");
+        (await DeployAsync("first", 1, options: "--no-rehearsal")).ShouldContain("Version 3 was stored");
         await cluster.Nodes[0].Process.ExitAsync(Limit);
         await Start("node-1").Process.ExitAsync(Limit);
         await Start("node-1").Process.LineAsync(line => line.Contains("rolled back to the code of version 2", StringComparison.Ordinal), Limit);
@@ -119,8 +152,8 @@ public sealed class DeploymentOnKafkaTests(SharedKafka kafka) : IAsyncLifetime
     [RealKafkaFact]
     public async Task A_version_that_fails_for_a_fifth_of_the_stations_is_fixed_and_replayed_across_a_crash()
     {
-        // Three failures in a row could otherwise cause an automatic rollback.
-        await File.WriteAllTextAsync(project.File("pipeline.json"), Pipeline.Replace("\"callTimeout\": \"5s\"", "\"retries\": 0, \"maxPause\": 0"));
+        // The failures would otherwise cause an automatic rollback.
+        await File.WriteAllTextAsync(project.File("pipeline.json"), Pipeline.Replace("\"callTimeout\": \"5s\"", "\"retries\": 0, \"maxPause\": 0, \"rehearse\": false"));
         await BeginAsync();
         await DeployAsync("bad", 1, inCall: "assert int(station_id[1:]) % 5");
         await cluster.FlowsAsync(10);
@@ -191,10 +224,10 @@ public sealed class DeploymentOnKafkaTests(SharedKafka kafka) : IAsyncLifetime
     private async Task<AnalyticsProcess> StartDeployAsync(params string[] options) =>
         AnalyticsProcess.Start(project.Path, ["modules", "deploy", "--address", $"{await cluster.Nodes[0].ApiAsync()}", .. options]);
 
-    private async Task<string> DeployAsync(string tag, int exitCode, string atImport = "", string inCall = "pass")
+    private async Task<string> DeployAsync(string tag, int exitCode, string atImport = "", string inCall = "pass", params string[] options)
     {
         Write(tag, atImport, inCall);
-        using var command = await StartDeployAsync();
+        using var command = await StartDeployAsync(options);
         (await command.ExitAsync(Limit)).ShouldBe(exitCode, command.State());
         return command.Output;
     }

@@ -14,9 +14,6 @@ internal sealed class SimulatedPool : ISupervisorHost
     private readonly int workers;
     private readonly Dictionary<string, CallQueue<QueuedCall>> queues = [];
     private readonly List<ModuleCall> running = [];
-
-    // The time of each module's last reload, and whether a call that started afterwards has failed or succeeded.
-    private readonly Dictionary<string, (long SinceMs, bool HasFailed, bool HasWorked)> codes = [];
     private long wakeMs = long.MaxValue;
 
     public SimulatedPool(SimulatedProcess process, IPooledModules run)
@@ -50,8 +47,6 @@ internal sealed class SimulatedPool : ISupervisorHost
         foreach (var call in running.Where(call => call.Module.Name == module).ToList()) Vacate(call);
         EndQueued(call => call.Module.Name == module);
         if (!process.Cluster.Bug.IgnoresReloads) Supervisor[module].CodeReplaced(World.NowMs);
-        codes[module] = (World.NowMs, false, false);
-        CheckVerdict(module);
     }
 
     public void Post(NodeMessage message)
@@ -120,7 +115,6 @@ internal sealed class SimulatedPool : ISupervisorHost
             + $"record {call.RecordMs - World.StartMs}, attempt {call.Id.Attempt}: {outcome.Kind} {outcome.Reason}");
         var isTimeout = outcome.Kind == CallOutcomeKind.Timeout;
         var takesMs = isTimeout ? call.Module.CallTimeoutMs : run.DurationOf(call, outcome);
-        var startedMs = World.NowMs;
         for (var elapsedMs = CallTimes.ReportMs; elapsedMs < takesMs && !call.IsProbe; elapsedMs += CallTimes.ReportMs)
         {
             var report = new CallRunning(call.Id, elapsedMs);
@@ -131,24 +125,11 @@ internal sealed class SimulatedPool : ISupervisorHost
         {
             run.Observe(process, call, outcome);
             if (!isTimeout) Vacate(call);
-            if (codes.GetValueOrDefault(call.Module.Name) is var code && startedMs >= code.SinceMs)
-                codes[call.Module.Name] = outcome.IsSuccess ? code with { HasWorked = true } : code with { HasFailed = true };
             Supervisor[call.Module.Name].Returned(call, outcome with { DurationMs = takesMs / run.GroupSize }, !isTimeout, World.NowMs);
-            CheckVerdict(call.Module.Name);
             // A pool replaces a worker that does not stop.
             if (isTimeout) World.After(stopsAfterMs ?? 100, () => process.Post(() => Stop(call, isReleased: stopsAfterMs is not null)));
             Dispatch();
         }));
-    }
-
-    // The invariant fair-verdict. An automatic rollback depends on this status.
-    private void CheckVerdict(string module)
-    {
-        var (code, status) = (codes.GetValueOrDefault(module), Supervisor[module].Status);
-        var isBlamed = process.Cluster.Bug.BlamesEverySuspension
-            ? Supervisor.Outages(World.NowMs).Any(outage => outage.Module == module && outage.IsSuspended) : status.Error is not null;
-        if (isBlamed && !code.HasFailed) Checkers.Report(new Finding($"{process.Name} blames code of {module} that has not failed"));
-        if (status.HasWorked && !code.HasWorked) Checkers.Report(new Finding($"{process.Name} trusts code of {module} that has not worked"));
     }
 
     private void Stop(ModuleCall call, bool isReleased)

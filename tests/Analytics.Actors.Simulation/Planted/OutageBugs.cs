@@ -58,7 +58,6 @@ internal static class OutageBugs
         PlantedBugs.InCheckpoint("replay-forgets-output", "replay-once: the skipped dependents get the replayed result",
             checkpoint => checkpoint with { DeadLettersChanged = [.. checkpoint.DeadLettersChanged.Select(change => change with { Output = null })] }),
         () => new("old-code-blocks", "outage-transparent: no call waits for withdrawn code") { IgnoresReloads = true },
-        () => new("blame-new-code", "fair-verdict: new code is not blamed for the suspension of earlier code") { BlamesEverySuspension = true },
     ];
 
     private static Func<PlantedBug> InEffects(string name, string breaks, Func<NodeEffect, NodeEffect?> change) =>

@@ -93,9 +93,6 @@ internal record PlantedBug(string Name, string Breaks)
     /// <summary>The host does not tell the supervisor that a module's code was replaced.</summary>
     public bool IgnoresReloads { get; init; }
 
-    /// <summary>The host takes any suspension for a fault of the current code.</summary>
-    public bool BlamesEverySuspension { get; init; }
-
     /// <summary>The host never replaces the workers of a module.</summary>
     public bool KeepsWorkers { get; init; }
 

@@ -205,8 +205,7 @@ internal sealed class FailedCallRun(DeadLetterRequest request, ReplayShard shard
             var hasOtherTrigger = reader.IntervalMs is not null || reader.Topics.Any(topic => topic != output && pipeline.Calls(topic, reader));
             if (!hasOtherTrigger && pipeline.IsLocalOutput(output) && pipeline.Triggers(output, reader)) continue;
             warnings.Add($"Module {reader.Name} may have missing or outdated results, because calls of {module.Name} failed. "
-                + $"These results have no dead letters. To restore them, run: analytics recompute --module {reader.Name} --since TIME --publish"
-                + (reader.Handler is null ? "" : " --with-handler"));
+                + $"These results have no dead letters. To restore them, run: {RecomputeAdvice.For(pipeline, reader, "--since TIME")}");
         }
     }
 

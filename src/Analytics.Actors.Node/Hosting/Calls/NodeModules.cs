@@ -57,13 +57,24 @@ internal sealed class NodeModules(ModuleLoader loader, CodeCache archives, NodeD
     public IReadOnlyList<string> WithoutCode(PipelineConfiguration of) =>
         [.. of.Modules.Values.Where(module => module is { Enabled: true, Code: null } && !IsInstalled(module.Name)).Select(module => module.Name)];
 
+    /// <summary>Returns the built-in modules and those that the application has registered.</summary>
+    public Dictionary<string, IModule> InstalledFor(PipelineConfiguration of) => (dependencies.ModulesOf?.Invoke(of) ?? dependencies.Modules)
+        .ToDictionary(entry => entry.Key, entry => ModuleVersions.WithVersion(entry.Value), StringComparer.Ordinal);
+
+    /// <summary>Returns the problems of the modules and batch handlers that declare no code.</summary>
+    public List<(string Module, string Problem)> CheckInstalled(PipelineConfiguration of) =>
+    [
+        .. of.Handlers.Where(handler => handler.Code is null && !dependencies.Modules.ContainsKey(handler.Name))
+            .Select(handler => (handler.Name, CallOutcome.NoHandler)),
+        .. Mismatches(of),
+    ];
+
     /// <summary>
     /// Activates a pipeline. Code that the pipeline declares takes precedence over an installed module with the same name.
     /// </summary>
     public IReadOnlyDictionary<string, IModule> Use(PipelineConfiguration next)
     {
-        var found = (dependencies.ModulesOf?.Invoke(next) ?? dependencies.Modules)
-            .ToDictionary(entry => entry.Key, entry => ModuleVersions.WithVersion(entry.Value), StringComparer.Ordinal);
+        var found = InstalledFor(next);
         // A new instance would count as new code.
         var hasSameTables = pipeline is not null && ModuleLoader.IsSame(pipeline.CodeTables, next.CodeTables);
         foreach (var (name, builtIn) in all)
@@ -84,12 +95,7 @@ internal sealed class NodeModules(ModuleLoader loader, CodeCache archives, NodeD
     {
         if (PipelineReader.Read(System.Text.Encoding.UTF8.GetBytes(text), "the file").Configuration is not { } given) return CodeCheck.Empty;
         await archives.FetchAsync(deployment, cancellation).ConfigureAwait(false);
-        List<(string, string)> problems =
-        [
-            .. given.Handlers.Where(handler => handler.Code is null && !dependencies.Modules.ContainsKey(handler.Name))
-                .Select(handler => (handler.Name, CallOutcome.NoHandler)),
-            .. Mismatches(given),
-        ];
+        var problems = CheckInstalled(given);
         var loaded = await loader.LoadAllAsync(given with { Deployment = deployment }, prepares && problems.Count == 0).ConfigureAwait(false);
         return new CodeCheck([.. loaded.Problems, .. problems],
         [

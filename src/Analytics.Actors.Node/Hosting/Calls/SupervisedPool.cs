@@ -4,6 +4,7 @@ using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Shards.Outages;
 using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Core.Suspensions;
+using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
 using Analytics.Actors.Node.Workers;
 
 namespace Analytics.Actors.Node.Hosting.Calls;
@@ -39,6 +40,8 @@ internal sealed class SupervisedPool : ISupervisorHost, IDisposable
 
     public ModulePool Pool { get; }
 
+    public FailureSamples Failures { get; } = new();
+
     public required Func<bool> RunsAllShards { get; init; }
 
     /// <summary>The modules that are suspended, or whose recent calls have all failed.</summary>
@@ -46,9 +49,6 @@ internal sealed class SupervisedPool : ISupervisorHost, IDisposable
     {
         get { lock (gate) return supervisor.Outages(NowMs, RunsAllShards()); }
     }
-
-    /// <summary>Raised under the pool's lock when a module is suspended. A handler must not block.</summary>
-    public event Action? Suspended;
 
     private long NowMs => (long)time.GetElapsedTime(startedAt).TotalMilliseconds;
 
@@ -99,6 +99,12 @@ internal sealed class SupervisedPool : ISupervisorHost, IDisposable
         lock (gate) return supervisor[module].Status;
     }
 
+    /// <inheritdoc cref="SupervisedModule.IsBusyWith"/>
+    public bool IsBusyWith(string module, long recordMs)
+    {
+        lock (gate) return supervisor[module].IsBusyWith(recordMs);
+    }
+
     /// <inheritdoc cref="SupervisedModule.Skip"/>
     public bool Skip(string module)
     {
@@ -114,11 +120,7 @@ internal sealed class SupervisedPool : ISupervisorHost, IDisposable
 
     void ISupervisorHost.Post(NodeMessage message) => post(message);
 
-    void ISupervisorHost.Report(SupervisorEvent happened)
-    {
-        report(happened);
-        if (happened is SuspensionBegan) Suspended?.Invoke();
-    }
+    void ISupervisorHost.Report(SupervisorEvent happened) => report(happened);
 
     void ISupervisorHost.Run(ModuleCall call) => Schedule(() => Pool.Begin([call]));
 
@@ -162,6 +164,9 @@ internal sealed class SupervisedPool : ISupervisorHost, IDisposable
 
     private void OnReport(ModuleCall call, CallReport callReport)
     {
+        if (callReport.Outcome is { Kind: CallOutcomeKind.Error or CallOutcomeKind.Timeout } failure
+            && (call.IsProbe || !AttemptPolicy.IsRetried(call.Module, call.Id.Attempt, failure)))
+            Failures.Add(new FailureSample(call, ErrorCount.IdOf(call.Module.Name, failure.Reason, call.Input.Station)));
         lock (gate)
         {
             if (callReport.Outcome is { } outcome) supervisor[call.Module.Name].Returned(call, outcome, callReport.IsReleased, NowMs);

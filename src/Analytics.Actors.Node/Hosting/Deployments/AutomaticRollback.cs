@@ -1,53 +1,69 @@
 using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Node.Hosting.Administration;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Node.Hosting.Diagnostics;
-using Analytics.Actors.Node.LogEvents;
+using Analytics.Actors.Node.Hosting.Rehearsals;
+using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
 using Analytics.Actors.Storage;
 
 namespace Analytics.Actors.Node.Hosting.Deployments;
 
 /// <summary>
-/// Returns a module to its previous code if this node suspends it during its trial. Every node may do so, and the store accepts only the first.
-/// The rollback ends the trial and starts no other, so the versions cannot alternate.
+/// Withdraws a deployment during its trial if a module or a dependent fails where the previous code succeeds. A rehearsal on the failing stations
+/// decides, so a bad record or an outage of a service withdraws nothing.
 /// </summary>
-internal sealed class AutomaticRollback(NodeContext node, SupervisedPool? pool, ConfigurationService configurations)
+internal sealed class AutomaticRollback(NodeContext node, SupervisedPool? pool, RollbackPlanner planner, RehearsalService rehearsals)
 {
-    private const string Author = "automatic rollback";
-
     // A node takes its shards and repeats their calls within this time.
     private const long CrashLoopMs = 120_000;
 
-    // The keys of a module that the code depends on, apart from its batch handler.
-    private static readonly string[] CodeKeys = ["code", "python", "settings", "files", "vectorized", "arrays"];
+    // A suspension of this length has had two probes.
+    private const long ProbedMs = 4_000;
+
+    // Each comparison loads two versions, and a station that always fails must not keep the node busy with that.
+    private const long PauseMinMs = 2_000, PauseMaxMs = 60_000;
+    private const long ExtensionIntervalMs = 60_000;
+
+    // The windows of a failed call reach the store with the next checkpoint.
+    private static readonly TimeSpan CheckpointDelay = TimeSpan.FromMilliseconds(300);
 
     private readonly CheckpointStore store = node.Dependencies.Store;
     private List<CodeTrial> trials = [];
-    private long trialsVersion;
+    private long trialsVersion, extendedMs;
+    private (long Version, long Ms, long UntilMs) pause;
+    private volatile Task comparison = Task.CompletedTask;
 
-    /// <summary>Draws the conclusions from the calls of the modules on trial. The active version must not change while this method runs.</summary>
+    public bool IsComparing => !comparison.IsCompleted;
+
+    /// <summary>The number of comparisons that have ended.</summary>
+    public int Comparisons { get; private set; }
+
+    /// <summary>Returns true while this node works on the first record of a module's code, also in a dependent or a batch handler.</summary>
+    public bool IsInFirstBatch(string module) => pool?.StatusOf(module).FirstRecordMs is { } recordMs
+        && RehearsalScope.WithDependents(node.Pipeline, [module]).SelectMany(PartsOf).Any(name => pool.IsBusyWith(name, recordMs));
+
+    /// <summary>Records successes, and starts a comparison after failures. The active version must not change while this method runs.</summary>
     public async Task ReviewAsync(long version, CancellationToken cancellation)
     {
         if (pool is null) return;
-        if (version != trialsVersion)
-            (trials, trialsVersion) = ((await store.ReadTrialsAsync(cancellation).ConfigureAwait(false)).FindAll(trial => trial.Version <= version), version);
-        foreach (var trial in trials.ToList())
+        var (pipeline, nowMs) = (node.Pipeline, Environment.TickCount64);
+        var worked = trials.FindAll(trial => version == trialsVersion && (trial.HasWorked
+            ? nowMs - extendedMs >= ExtensionIntervalMs && IsInFirstBatch(trial.Module)
+            : PartsOf(pipeline.Modules[trial.Module]).All(name => pool.StatusOf(name).HasWorked)));
+        foreach (var trial in worked) await store.MarkWorkedAsync(trial, cancellation).ConfigureAwait(false);
+        if (worked.Count > 0) extendedMs = nowMs;
+        if (version != trialsVersion || trials.Count > 0)
         {
-            if (node.Pipeline.Modules.GetValueOrDefault(trial.Module) is not { Enabled: true } module) continue;
-            var statuses = new[] { module, module.Handler }.Where(code => code is not null).Select(code => pool.StatusOf(code!.Name)).ToList();
-            if (trial.PreviousVersion > 0 && statuses.Find(status => status.Error is not null).Error is { } error)
-            {
-                var cause = $"was suspended: {SuspensionLog.Shorten(error)}";
-                if (await RollBackAsync(trial, module, version, cause, cancellation).ConfigureAwait(false)) return;
-                trials.Remove(trial);
-            }
-            else if (!trial.HasWorked && statuses.TrueForAll(status => status.HasWorked))
-            {
-                await store.MarkWorkedAsync(trial, cancellation).ConfigureAwait(false);
-                trials[trials.IndexOf(trial)] = trial with { HasWorked = true };
-            }
+            var open = await store.ReadTrialsAsync(cancellation).ConfigureAwait(false);
+            trials = open.FindAll(trial => trial.Version <= version && pipeline.Modules.GetValueOrDefault(trial.Module) is { Enabled: true });
+            trialsVersion = version;
         }
+
+        if (IsComparing || (pause.Version == version && nowMs < pause.UntilMs)) return;
+        var (current, accepted) = (trials, trials.SelectMany(trial => trial.Accepted).ToHashSet());
+        var failures = pool.Failures.Take().FindAll(failure => current.Count > 0 && !accepted.Contains(failure.ErrorId));
+        // A comparison can take minutes, in which the node must still activate new versions.
+        if (failures.Count > 0) comparison = Task.Run(() => CompareAsync(version, pipeline, current, failures, cancellation), cancellation);
     }
 
     /// <summary>
@@ -69,68 +85,76 @@ internal sealed class AutomaticRollback(NodeContext node, SupervisedPool? pool, 
         foreach (var trial in suspects)
         {
             // After a conflict with another version, the trial may still be open.
-            while (await activate().ConfigureAwait(false) is var version && node.Pipeline.Modules.TryGetValue(trial.Module, out var module))
-                if (!await RollBackAsync(trial, module, version, cause, cancellation).ConfigureAwait(false)) break;
+            while (await activate().ConfigureAwait(false) is var version && node.Pipeline.Modules.ContainsKey(trial.Module))
+            {
+                var open = await store.ReadTrialsAsync(cancellation).ConfigureAwait(false);
+                if (!open.Exists(other => (other.Module, other.Version) == (trial.Module, trial.Version))
+                    || await planner.PlanAsync(version, node.Pipeline, [trial], cancellation).ConfigureAwait(false) is not { } plan
+                    || !await planner.ApplyAsync(plan, cause, cancellation).ConfigureAwait(false))
+                    break;
+            }
         }
     }
 
-    // Returns true if a newer version exists afterwards.
-    private async Task<bool> RollBackAsync(CodeTrial trial, ModuleConfiguration module, long version, string cause, CancellationToken cancellation)
+    private static IEnumerable<string> PartsOf(ModuleConfiguration module) => module.Handler is { } handler ? [module.Name, handler.Name] : [module.Name];
+
+    private async Task CompareAsync(
+        long version, PipelineConfiguration pipeline, List<CodeTrial> open, List<FailureSample> failures, CancellationToken cancellation)
     {
-        if (!(await store.ReadTrialsAsync(cancellation).ConfigureAwait(false)).Exists(open => (open.Module, open.Version) == (trial.Module, trial.Version)))
-            return false;
-        var pipeline = node.Pipeline;
-        var deployed = (await store.ReadConfigurationAsync(trial.Version, cancellation).ConfigureAwait(false))!;
-        // A later edit may be the cause of the failure. Its author also needs no right to select code.
-        if (PipelineEdits.Differences(deployed.Text, pipeline.Text).Exists(path => Concerns(path, module, pipeline))) return false;
-
-        var previous = (await store.ReadConfigurationAsync(trial.PreviousVersion, cancellation).ConfigureAwait(false))!;
-        // The folders may no longer have the files that the previous version loaded.
-        var target = trial.PreviousArchive is null ? "the files in the folders of the nodes" : $"the code of version {previous.Number}";
-        var notice = $"Module {module.Name} was rolled back to {target}, because the code of version {trial.Version} {cause}";
-        var restored = new Dictionary<string, RestoredCode>(pipeline.Deployment.Restored) { [module.Name] = new(trial.PreviousArchive, notice) };
-        var code = pipeline.Deployment with { Restored = restored };
-        // Otherwise a module that is added later would get the withdrawn archive.
-        if (pipeline.Callables.All(other => other.Code is null || restored.ContainsKey(other.HandlerOf ?? other.Name)))
-            code = code with { Archive = trial.PreviousArchive };
-        var change = new DeploymentChange(code, new ClusterEvent("rolledBack", node.Options.NodeId, null, null, "", notice)) { EndedTrials = [module.Name] };
-
-        // The previous declaration may not fit the rest of the new pipeline, for example if it names a topic that is gone.
-        string[][] declaration = [["modules", module.Name]];
-        string[][] codeOnly = [.. CodeKeys.Select(key => (string[])["modules", module.Name, key]), ["modules", module.Name, "batch", "handler"]];
-        var reasons = "";
-        foreach (var paths in new[] { declaration, codeOnly })
+        var isSettled = false;
+        try
         {
-            var text = PipelineEdits.Restore(pipeline.Text, previous.Text, paths);
-            var applied = await configurations.ApplyAsync(text, version, Author, "", cancellation, change).ConfigureAwait(false);
-            if (applied.Version is not null)
+            await Task.Delay(CheckpointDelay, cancellation).ConfigureAwait(false);
+            foreach (var failed in failures.GroupBy(failure => failure.Call.Module.Name, (_, samples) => samples.ToList()))
             {
-                node.Logger.ModuleRolledBack(notice);
-                node.Observer.AddProblem("outage", "", notice);
+                var module = failed[0].Call.Module;
+                foreach (var suspects in RollbackPlanner.Suspects(pipeline, open, module.HandlerOf ?? module.Name))
+                {
+                    if (await planner.PlanAsync(version, pipeline, suspects, cancellation).ConfigureAwait(false) is not { } plan
+                        || await FindCauseAsync(plan, pipeline, failed, cancellation).ConfigureAwait(false) is not { } cause)
+                        continue;
+                    // In a backlog, the code has processed records from before its deployment.
+                    var sinceMs = suspects.Select(trial => pool!.StatusOf(trial.Module).FirstRecordMs ?? 0)
+                        .Concat(failed.Select(failure => failure.Call.RecordMs)).Where(ms => ms > 0).Append(plan.SinceMs).Min();
+                    if (await planner.ApplyAsync(plan with { SinceMs = sinceMs }, cause, cancellation).ConfigureAwait(false)) return;
+                }
             }
 
-            if ((applied.Version ?? applied.Conflict) is not null) return true;
-            reasons = string.Join("; ", applied.Planned.Problems.Select(problem => $"{problem}")
-                .Concat(applied.Planned.Plan?.Refused.Select(refusal => $"{refusal.What}: {refusal.Effect}") ?? []));
+            isSettled = true;
         }
-
-        node.Observer.Warn($"Cannot roll module {module.Name} back automatically. Run \"analytics modules rollback\". Cause: {reasons}");
-        return false;
+        catch (Exception failure)
+        {
+            if (!cancellation.IsCancellationRequested) node.Observer.Warn($"Cannot compare failed calls with the previous code; retrying. Cause: {failure.Message}");
+        }
+        finally
+        {
+            // With hourly data, the next failure comes after the end of the trial.
+            if (!isSettled) failures.ForEach(pool!.Failures.Add);
+            var pauseMs = pause.Version == version ? Math.Min(2 * pause.Ms, PauseMaxMs) : PauseMinMs;
+            pause = (version, pauseMs, Environment.TickCount64 + pauseMs);
+            Comparisons++;
+        }
     }
 
-    // Returns false only for a part of the pipeline that cannot change the module's calls.
-    private static bool Concerns(string[] path, ModuleConfiguration module, PipelineConfiguration pipeline)
+    // Returns null unless the plan would end the failures, which all belong to one module or batch handler.
+    private async Task<string?> FindCauseAsync(RollbackPlan plan, PipelineConfiguration pipeline, List<FailureSample> failed, CancellationToken cancellation)
     {
-        List<ModuleConfiguration> upstream = [module];
-        for (var index = 0; index < upstream.Count; index++)
-            upstream.AddRange(upstream[index].DependsOn.Except(upstream.Select(known => known.Name)).Select(name => pipeline.Modules[name]).ToList());
-        return path switch
+        var name = failed[0].Call.Module.Name;
+        var changed = plan.Trials.Select(trial => trial.Module).ToList();
+        var modules = RehearsalScope.Of(pipeline, pipeline, changed).Modules.Intersect(RehearsalScope.Of(pipeline, plan.Pipeline, changed).Modules).ToList();
+        if (!modules.Contains(name))
         {
-            // The rollback of an upstream module is no edit.
-            ["modules", var name, ..] => upstream.Exists(one => one.Name == name) && !pipeline.Deployment.Restored.ContainsKey(name),
-            ["topics", var topic, ..] => upstream.Exists(one => one.Topics.Contains(topic)),
-            ["fleet", ..] => upstream.Exists(one => one.CalculatesUptime),
-            _ => true,
-        };
+            // This code must not be rehearsed, so the only evidence is that it has not worked since the deployment.
+            var outage = pool!.Outages.FirstOrDefault(one => one.Module == name && one is { IsSuspended: true, ForMs: >= ProbedMs });
+            return outage is not null && !pool.StatusOf(name).HasWorked && plan.Trials.Any(trial => !trial.HasWorked)
+                ? $"has not worked, and {name} is suspended: {SuspensionLog.Shorten(outage.LastError)}" : null;
+        }
+
+        modules.RemoveAll(other => !RehearsalScope.WithDependents(pipeline, [other]).Exists(module => module.Name == name));
+        var report = await rehearsals.ReproduceAsync(plan.Pipeline, pipeline, modules, failed.Select(one => one.Call), cancellation).ConfigureAwait(false);
+        var compared = report.Modules.Single(module => module.Module == name);
+        return compared.Differences.Exists(difference => difference.Severity == Findings.Rejected)
+            && compared.Errors.Find(one => !plan.Trials.Any(trial => trial.Accepted.Contains(one.Id))) is { } error
+            ? $"makes {name} fail where the previous code succeeds, for example for station {SuspensionLog.Shorten($"{error.Example}: {error.Text}")}" : null;
     }
 }

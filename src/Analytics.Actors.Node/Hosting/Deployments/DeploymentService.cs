@@ -4,6 +4,8 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Hosting.Administration;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Node.Hosting.Reconfiguration;
+using Analytics.Actors.Node.Hosting.Rehearsals;
+using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
 using Analytics.Actors.Node.Modules.Archives;
 using Analytics.Actors.Storage;
 
@@ -11,7 +13,11 @@ namespace Analytics.Actors.Node.Hosting.Deployments;
 
 /// <summary>A pipeline with its code that is to follow the current version.</summary>
 /// <param name="Restores">The version to which a rollback returns, or null for a deployment.</param>
-internal sealed record Candidate(ConfigurationVersion Current, string Text, Deployment Code, long? Restores = null);
+internal sealed record Candidate(ConfigurationVersion Current, string Text, Deployment Code, long? Restores = null)
+{
+    /// <inheritdoc cref="CodeTrial.Accepted"/>
+    public IReadOnlyList<string> Accepted { get; init; } = [];
+}
 
 /// <summary>Executes the steps of a deployment or a manual rollback that concern this node and the store.</summary>
 internal sealed class DeploymentService(
@@ -20,6 +26,10 @@ internal sealed class DeploymentService(
     private const int ShortHashLength = 12;
 
     public CheckpointStore Store { get; } = node.Dependencies.Store;
+
+    public RehearsalService Rehearsals { get; } = new(node, pool);
+
+    public AutomaticRollback Rollback => field ??= new(node, pool, new RollbackPlanner(node, configurations, versions), Rehearsals);
 
     /// <exception cref="ConfigurationRefusedException">A node of an earlier release may be running.</exception>
     public async Task RequireUpgradeAsync(CancellationToken cancellation)
@@ -64,14 +74,22 @@ internal sealed class DeploymentService(
         // The options of the nodes can differ, for example in their pools.
         if (versions.Check(text, "the file").Problems is [_, ..] problems) return new CodeCheck([.. problems.Select(problem => ("", $"{problem}"))], []);
         if (pool is null) return CodeCheck.Empty;
-        // The result compares the new code with the running code, which must be that of the current version.
-        await watcher.ExpectAfterAsync(current, cancellation).ConfigureAwait(false);
-        await node.Modules.LoadedAsync().WaitAsync(cancellation).ConfigureAwait(false);
+        await AwaitVersionAsync(current, cancellation).ConfigureAwait(false);
         var check = await node.Modules.CheckAsync(text, code, prepares: true, cancellation).ConfigureAwait(false);
         return check with { Versions = [.. check.Versions.Select(version => version with { IsDoubtful = IsDoubtful(version.Module) })] };
 
         bool IsDoubtful(string module) =>
             node.Pipeline.Callables.Any(one => (one.HandlerOf ?? one.Name) == module && pool.StatusOf(one.Name) is { WasCalled: true, HasWorked: false });
+    }
+
+    /// <inheritdoc cref="RehearsalService.RehearseAsync"/>
+    public async Task<(CodeCheck Check, RehearsalReport Report)> RehearseAsync(
+        long current, string text, string? archive, IReadOnlySet<int> shards, CancellationToken cancellation)
+    {
+        var (pipeline, problems) = versions.Check(text, "the file");
+        if (problems.Count > 0 || pool is null) return (new CodeCheck([.. problems.Select(problem => ("", $"{problem}"))], []), new RehearsalReport());
+        await AwaitVersionAsync(current, cancellation).ConfigureAwait(false);
+        return await Rehearsals.RehearseAsync(pipeline! with { Deployment = new Deployment(archive, 0) }, shards, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Stores the candidate as the next version, unless another version was stored in the meantime.</summary>
@@ -110,7 +128,7 @@ internal sealed class DeploymentService(
         // A version does not cover libraries and undeclared files. If only such files have changed, any module may be affected.
         var affected = changed.Count > 0 ? changed : modules.Where(module =>
             before.ArchiveOf(module.Key) != candidate.Code.Archive && !open.Exists(trial => trial.Module == module.Key && !trial.HasWorked));
-        return [.. affected.Select(TrialOf)];
+        return [.. affected.Select(module => TrialOf(module) with { Accepted = candidate.Accepted })];
 
         CodeTrial TrialOf(IGrouping<string, VersionChange> module) =>
             // A fix for code that has been called and has never worked must not fall back to that code.
@@ -119,6 +137,22 @@ internal sealed class DeploymentService(
                 : new CodeTrial(
                     module.Key, candidate.Current.Number + 1, module.Any(version => version.From is not null) ? candidate.Current.Number : 0,
                     before.ArchiveOf(module.Key));
+    }
+
+    // The new code is compared with the running code, which must be that of the current version.
+    private async Task AwaitVersionAsync(long current, CancellationToken cancellation)
+    {
+        await watcher.ExpectAfterAsync(current, cancellation).ConfigureAwait(false);
+        await node.Modules.LoadedAsync().WaitAsync(cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns a version, or the current one for null, with the archives of its modules that have code.</summary>
+    /// <exception cref="ConfigurationRefusedException">There is no such version.</exception>
+    public async Task<(ConfigurationVersion Version, List<(string Module, string? Archive)> Modules)> ListCodeAsync(long? number, CancellationToken cancellation)
+    {
+        var version = await ReadAsync(number, cancellation).ConfigureAwait(false);
+        var modules = versions.Check(version.Text, "the file").Pipeline?.Modules.Values.Where(module => (module.Code ?? module.Handler?.Code) is not null);
+        return (version, [.. (modules ?? []).Select(module => (module.Name, version.Deployment.ArchiveOf(module.Name)))]);
     }
 
     private async Task<ConfigurationVersion> ReadAsync(long? number, CancellationToken cancellation) =>

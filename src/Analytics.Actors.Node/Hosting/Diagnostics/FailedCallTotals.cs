@@ -1,7 +1,7 @@
-using System.Globalization;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
+using static Analytics.Actors.Node.Hosting.Diagnostics.RecomputeAdvice;
 
 namespace Analytics.Actors.Node.Hosting.Diagnostics;
 
@@ -40,26 +40,15 @@ internal sealed record FailedCallTotals(string Module, IReadOnlyList<CallGroupRo
         if (Affected(pipeline) is not [_, ..] affected)
             return $"{text} The module is not enabled. Enable it, or run: analytics dead-letters discard --module {Module}";
         if (Groups is [{ Example.Reason.Code: DeadLetter.CallsDropped }])
-            return $"{text} Their inputs were dropped. To restore the results, run: {Recompute(affected, fromMs, toMs)}";
+            return $"{text} Their inputs were dropped. To restore the results, run: {Recompute(fromMs, toMs)}";
         text += $" To restore the results, run: analytics dead-letters replay --module {Module}"
             + (affected.Exists(module => module.Handler is not null) ? " --with-handler" : "");
         if (Find(DeadLetter.CallsDropped) is { } dropped)
-            return $"{text}; for the {dropped.Calls} calls whose inputs were dropped, run: {Recompute(affected, dropped.FromMs, dropped.ToMs)}";
-        return offersRecompute ? $"{text}; or, if their inputs were wrong, run: {Recompute(affected, fromMs, toMs)}" : text;
+            return $"{text}; for the {dropped.Calls} calls whose inputs were dropped, run: {Recompute(dropped.FromMs, dropped.ToMs)}";
+        return offersRecompute ? $"{text}; or, if their inputs were wrong, run: {Recompute(fromMs, toMs)}" : text;
+
+        string Recompute(long firstMs, long lastMs) => For(pipeline, affected, firstMs, lastMs);
     }
-
-    private static string Recompute(List<ModuleConfiguration> affected, long fromMs, long toMs) => string.Join("; ", affected.Select((module, index) =>
-        $"analytics recompute --module {module.Name} --since {Time(fromMs)} "
-        + $"--until {Time(toMs + 1_000 + DelayMs(affected[0]) + (index == 0 ? 0 : DelayMs(module)))}"
-        + (module.Handler is null ? " --publish" : " --publish --with-handler")));
-
-    // The option --until excludes the uploads that follow their last record by more than this.
-    private static long DelayMs(ModuleConfiguration module) =>
-        (module is { OnIncomplete: IncompletePolicy.Call, Topics.Count: > 1 } ? module.IncompleteDelayMs : 0)
-        + (module.Batch.Kind == BatchKind.Window ? module.Batch.LengthMs + module.Batch.LatenessMs + module.Batch.DeadlineMs : 0);
-
-    private static string Time(long ms) => DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(ms, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()))
-        .ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
 
     private CallGroupRow? Find(string reason) => Groups.FirstOrDefault(group => group.Example.Reason.Code == reason);
 

@@ -29,7 +29,7 @@ internal static class ConfigurationApi
             var body = await ReadAsync(request);
             var planned = await Service(admin).PlanAsync(body.Text, request.HttpContext.RequestAborted);
             // Loading code executes it, so a read-only caller gets the plan without the code check.
-            var mayLoad = Caller.Of(request.HttpContext).Right >= Right.Admin;
+            var mayLoad = Caller.Of(request.HttpContext).Right >= Right.Admin && request.Query["code"] != "false";
             return Plan(mayLoad ? await CheckCodeAsync(node, peers, body.Text, planned, prepares: false, request.HttpContext.RequestAborted) : planned);
         })).Needs(Right.Read);
         routes.MapPost("/api/v1/config/apply", (HttpRequest request) => Respond(async () =>
@@ -93,13 +93,14 @@ internal static class ConfigurationApi
         }
     }
 
+    /// <summary>Returns the query parameter <c>version</c>, or null.</summary>
+    public static long? VersionIn(HttpRequest request) => !request.Query.TryGetValue("version", out var given) ? null
+        : long.TryParse(given.ToString(), NumberStyles.None, CultureInfo.InvariantCulture, out var wanted) && wanted > 0 ? wanted
+        : throw CommandBody.Refused($"version: value \"{given}\": must be a positive integer");
+
     private static async Task<JsonObject> ShowAsync(ConfigurationService service, HttpRequest request)
     {
-        long? number = null;
-        if (request.Query.TryGetValue("version", out var given))
-            number = long.TryParse(given.ToString(), NumberStyles.None, CultureInfo.InvariantCulture, out var wanted) && wanted > 0
-                ? wanted
-                : throw CommandBody.Refused($"version: value \"{given}\": must be a positive integer");
+        var number = VersionIn(request);
         var (version, history) = await service.ShowAsync(number, request.HttpContext.RequestAborted);
         if (version is null)
             throw new RequestRefusedException(StatusCodes.Status404NotFound,
@@ -123,7 +124,7 @@ internal static class ConfigurationApi
         ["code"] = version.CodeChange,
     };
 
-    private static JsonObject Plan(PlannedConfiguration planned) => new()
+    public static JsonObject Plan(PlannedConfiguration planned) => new()
     {
         ["current"] = planned.Current,
         ["refused"] = planned.IsRefused,
@@ -136,8 +137,10 @@ internal static class ConfigurationApi
         ["warnings"] = new JsonArray([.. planned.Warnings.Select(warning => (JsonNode)warning)]),
     };
 
-    private static JsonArray Changes(IReadOnlyList<PlannedChange>? changes) =>
-        new([.. (changes ?? []).Select(change => (JsonNode)new JsonObject { ["what"] = change.What, ["change"] = change.Change, ["effect"] = change.Effect })]);
+    private static JsonArray Changes(IReadOnlyList<PlannedChange>? changes) => new([.. (changes ?? []).Select(change => new JsonObject
+    {
+        ["what"] = change.What, ["change"] = change.Change, ["effect"] = change.Effect, ["destructive"] = change.IsDestructive,
+    })]);
 
     public static JsonObject Applied(AppliedConfiguration applied)
     {

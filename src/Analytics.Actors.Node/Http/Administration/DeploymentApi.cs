@@ -1,10 +1,13 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Administration;
 using Analytics.Actors.Node.Hosting.Deployments;
 using Analytics.Actors.Node.Hosting.Diagnostics;
+using Analytics.Actors.Node.Hosting.Rehearsals;
+using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
 using Analytics.Actors.Node.Http.Access;
 using Analytics.Actors.Node.Http.Peers;
 using Analytics.Actors.Node.Modules.Archives;
@@ -15,7 +18,7 @@ using Microsoft.AspNetCore.Routing;
 
 namespace Analytics.Actors.Node.Http.Administration;
 
-/// <summary>The routes that upload, deploy and roll back the code of modules, and the route that shows the state of a deployment.</summary>
+/// <summary>The routes that upload, rehearse, deploy and roll back the code of modules, and the route that shows the state of a deployment.</summary>
 internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
 {
     private const string Root = "/api/v1/modules";
@@ -32,15 +35,20 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
     {
         routes.MapPost($"{Root}/archives", (HttpRequest request) => RespondAsync(request, UploadAsync)).Needs(Right.Deploy)
             .WithMetadata(new RequiredContent(CodeArchive.ContentType));
-        routes.MapPost($"{Root}/deploy", (HttpRequest request) => RespondAsync(request, DeployAsync)).Needs(Right.Deploy);
+        routes.MapPost($"{Root}/rehearse", (HttpRequest request) => RespondAsync(request, _ => DeployAsync(request, isRehearsal: true))).Needs(Right.Deploy);
+        routes.MapPost($"{Root}/deploy", (HttpRequest request) => RespondAsync(request, _ => DeployAsync(request, isRehearsal: false))).Needs(Right.Deploy);
+        routes.MapGet($"{Root}/rollback", (HttpRequest request) => RespondAsync(request, PlanRollbackAsync)).Needs(Right.Deploy);
         routes.MapPost($"{Root}/rollback", (HttpRequest request) => RespondAsync(request, RollBackAsync)).Needs(Right.Deploy);
-        routes.MapPost(CodePreparation.Route, (HttpRequest request) => ConfigurationApi.Respond(() =>
-            // The cluster token has only write access, so that its holder cannot deploy.
-            Caller.Of(request.HttpContext) is { IsPeer: true } or { Right: Right.Deploy }
-                ? new CodePreparation(node, peers, Admin.Deployments).RespondAsync(request)
-                : throw new RequestRefusedException(StatusCodes.Status403Forbidden, Authorizer.Requires(Right.Deploy)))).Needs(Right.Admin);
+        MapForPeers(routes, CodePreparation.Route, request => new CodePreparation(node, peers, Admin.Deployments).RespondAsync(request));
+        MapForPeers(routes, NodeRehearsals.Route, request => new NodeRehearsals(node, peers, Admin.Deployments).RespondAsync(request));
         cluster.Get("/api/v1/deployment", _ => Task.FromResult<JsonNode>(DescribeNode()), DescribeAsync);
     }
+
+    // The cluster token has only write access, so that its holder cannot deploy.
+    private static void MapForPeers(IEndpointRouteBuilder routes, string route, Func<HttpRequest, Task<JsonObject>> respond) =>
+        routes.MapPost(route, (HttpRequest request) => ConfigurationApi.Respond(() =>
+            Caller.Of(request.HttpContext) is { IsPeer: true } or { Right: Right.Deploy } ? respond(request)
+            : throw new RequestRefusedException(StatusCodes.Status403Forbidden, Authorizer.Requires(Right.Deploy)))).Needs(Right.Admin);
 
     private Task<IResult> RespondAsync(HttpRequest request, Func<HttpRequest, Task<JsonObject>> work) => ConfigurationApi.Respond(async () =>
     {
@@ -72,14 +80,23 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
         }
     }
 
-    private async Task<JsonObject> DeployAsync(HttpRequest request)
+    private async Task<JsonObject> DeployAsync(HttpRequest request, bool isRehearsal)
     {
-        var (text, archive, expected, author) = await CommandBody.ReadAsync(request, DeployFormat, body =>
+        var (text, archive, expected, author, accepted) = await CommandBody.ReadAsync(request, DeployFormat, body =>
             body?["text"]?.GetValue<string>() is { } pipeline && CodePreparation.HashIn(body["archive"]) is { } hash
-                ? (pipeline, hash, body["expected"]?.GetValue<long>(), AuthorOf(request, body))
+                ? (pipeline, hash, body["expected"]?.GetValue<long>(), AuthorOf(request, body), AcceptedIn(body))
                 : throw CommandBody.Refused(DeployFormat));
-        var candidate = await Admin.Deployments.ForDeploymentAsync(text, archive, request.HttpContext.RequestAborted);
-        return await RunAsync(candidate, expected ?? candidate.Current.Number, author, request.HttpContext.RequestAborted);
+        var candidate = await Admin.Deployments.ForDeploymentAsync(text, archive, request.HttpContext.RequestAborted) with { Accepted = accepted };
+        return await RunAsync(candidate, expected ?? candidate.Current.Number, author, isRehearsal, request.HttpContext.RequestAborted);
+    }
+
+    private static List<string> AcceptedIn(JsonObject body) => [.. (body["accepted"]?.AsArray() ?? []).Select(entry =>
+        entry?.GetValue<string>() is { } id && id.All(c => c > ' ') ? id : throw CommandBody.Refused("accepted: must be a list of error ids from a rehearsal"))];
+
+    private async Task<JsonObject> PlanRollbackAsync(HttpRequest request)
+    {
+        var candidate = await Admin.Deployments.ForRollbackAsync(ConfigurationApi.VersionIn(request), request.HttpContext.RequestAborted);
+        return ConfigurationApi.Plan(await Admin.Configurations.PlanAsync(candidate.Text, request.HttpContext.RequestAborted));
     }
 
     private async Task<JsonObject> RollBackAsync(HttpRequest request)
@@ -89,25 +106,31 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
                 ? (number, AuthorOf(request, body))
                 : throw CommandBody.Refused(RollbackFormat));
         var candidate = await Admin.Deployments.ForRollbackAsync(version, request.HttpContext.RequestAborted);
-        return await RunAsync(candidate, candidate.Current.Number, author, request.HttpContext.RequestAborted);
+        return await RunAsync(candidate, candidate.Current.Number, author, isRehearsal: false, request.HttpContext.RequestAborted);
     }
 
-    private async Task<JsonObject> RunAsync(Candidate candidate, long expected, (string By, string Comment) author, CancellationToken cancellation)
+    private async Task<JsonObject> RunAsync(
+        Candidate candidate, long expected, (string By, string Comment) author, bool isRehearsal, CancellationToken cancellation)
     {
         var planned = await Admin.Configurations.PlanAsync(candidate.Text, cancellation);
         var isCurrent = planned.Current == expected && candidate.Current.Number == expected;
         var isUnchanged = isCurrent && planned.IsUnchanged && candidate.Code.HasSameCode(candidate.Current.Deployment);
         var (applied, summary) = (new AppliedConfiguration(planned, null, isCurrent ? null : planned.Current, []), "");
         var prepared = new PreparedNodes([], [], [], []);
+        RehearsalReport? report = null;
         if (isCurrent && !planned.IsRefused && !isUnchanged)
         {
-            prepared = await new CodePreparation(node, peers, Admin.Deployments).RunAsync(candidate, author.By, cancellation);
-            if (prepared.Refused.Count > 0) applied = applied with { Planned = planned with { Plan = planned.Plan! with { Refused = prepared.Refused } } };
-            else (applied, summary) = await Admin.Deployments.CommitAsync(candidate, prepared.Versions, author.By, author.Comment, cancellation);
+            IReadOnlyList<PlannedChange> refused;
+            if (isRehearsal) (refused, report) = await new NodeRehearsals(node, peers, Admin.Deployments).RunAsync(candidate, author.By, cancellation);
+            else refused = (prepared = await new CodePreparation(node, peers, Admin.Deployments).RunAsync(candidate, author.By, cancellation)).Refused;
+            if (refused.Count > 0) (applied, report) = (applied with { Planned = planned with { Plan = planned.Plan! with { Refused = refused } } }, null);
+            else if (!isRehearsal) (applied, summary) = await Admin.Deployments.CommitAsync(candidate, prepared.Versions, author.By, author.Comment, cancellation);
         }
 
-        await RemoveUnusedAsync(candidate.Code.Archive);
+        // A deployment may follow a rehearsal.
+        if (report is null) await RemoveUnusedAsync(candidate.Code.Archive);
         var response = ConfigurationApi.Applied(applied);
+        if (isRehearsal) response["rehearsal"] = ApiJson.ToObject(report);
         response["unchanged"] = isUnchanged;
         response["summary"] = summary;
         response["deployed_version"] = candidate.Code.Origin;
@@ -136,6 +159,7 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
 
     private JsonObject DescribeNode()
     {
+        var deployments = node.Admin?.Deployments;
         var outages = node.Calls?.Outages ?? [];
         var modules =
             from module in node.Pipeline.Callables
@@ -149,12 +173,15 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
                 ["last_error"] = outage is null ? null : SuspensionLog.Shorten(outage.LastError),
                 ["repeated_calls"] = status.RepeatedCalls,
                 ["failed_calls"] = status.FailedCalls,
+                ["in_first_batch"] = deployments?.Rollback.IsInFirstBatch(module.Name) == true,
             };
         return new JsonObject
         {
             ["node"] = node.Options.NodeId,
             ["version"] = node.ReadConditions().ConfigurationVersion,
             ["modules"] = new JsonArray([.. modules]),
+            ["rehearsals"] = ApiJson.ToArray(deployments?.Rehearsals.Progress ?? []),
+            ["comparing"] = deployments?.Rollback.IsComparing == true,
         };
     }
 
@@ -172,6 +199,7 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
             ["trials"] = new JsonArray([.. trials.Select(trial => new JsonObject
             {
                 ["module"] = trial.Module, ["version"] = trial.Version, ["has_previous"] = trial.PreviousVersion > 0, ["has_worked"] = trial.HasWorked,
+                ["dependents"] = ApiJson.ToArray(RehearsalScope.WithDependents(node.Pipeline, [trial.Module]).Skip(1).Select(module => module.Name)),
             })]),
             ["rolled_back"] = new JsonArray([.. deployment.Notices.Select(notice => new JsonObject { ["module"] = notice.Module, ["text"] = notice.Text })]),
             ["nodes"] = new JsonArray([.. responses.Received.Select(response => response.Body.DeepClone())]),

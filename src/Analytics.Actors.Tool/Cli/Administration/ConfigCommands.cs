@@ -12,6 +12,9 @@ namespace Analytics.Actors.Tool.Cli.Administration;
 /// </summary>
 internal sealed class ConfigCommands(CliContext context)
 {
+    /// <summary>The route for a plan that loads no code.</summary>
+    public const string PlanOnly = $"{Root}/plan?code=false";
+
     private const string Root = "/api/v1/config";
 
     // A pipeline reads dozens of partitions, which is too many to list.
@@ -52,10 +55,11 @@ internal sealed class ConfigCommands(CliContext context)
         var expect = new Option<long?>("--expect") { Description = "Apply the file only if this version is still the current version." };
         var wait = new Option<int>(
             "--wait") { Description = "Seconds to wait until every node runs the new version.", DefaultValueFactory = _ => 30 };
+        var yes = ApiView.YesOption();
         var command = new Command("apply",
             "Apply a pipeline file to the running cluster and wait until every node runs it. A rejected file changes nothing.")
         {
-            file, by, comment, expect, wait,
+            file, by, comment, expect, wait, yes,
         };
         var view = new ApiView(context, command, isWatched: false, ApiView.LoadTimeout);
         command.SetAction((parse, cancellation) =>
@@ -66,6 +70,8 @@ internal sealed class ConfigCommands(CliContext context)
             var limit = TimeSpan.FromSeconds(parse.GetValue(wait));
             return view.ShowAsync(parse, async (node, stop) =>
             {
+                if (await node.PostAsync(PlanOnly, body, stop).ConfigureAwait(false) is not { } plan) return null;
+                await AnnounceLossAsync(view, parse, plan, parse.GetValue(yes), stop).ConfigureAwait(false);
                 var applied = await node.PostAsync($"{Root}/apply", body, stop).ConfigureAwait(false);
                 if (applied is not null && IsTrue(applied["applied"]))
                     applied["behind"] = await WaitForNodesAsync(node, (long)Number(applied["version"]), limit, stop).ConfigureAwait(false);
@@ -111,6 +117,14 @@ internal sealed class ConfigCommands(CliContext context)
         return command;
     }
 
+    /// <summary>Shows the destructive changes of a plan before it is applied, and asks in a terminal.</summary>
+    internal static Task AnnounceLossAsync(ApiView view, ParseResult parse, JsonNode plan, bool isConfirmed, CancellationToken cancellation) =>
+        !IsTrue(plan["refused"]) && plan["changes"]!.AsArray().Where(change => IsTrue(change!["destructive"])).ToList() is [_, ..] changes
+            ? view.AskOrWarnAsync(parse, isConfirmed, $"{string.Join('\n', changes.Select(DescribeChange))}.", cancellation) : Task.CompletedTask;
+
+    private static string DescribeChange(JsonNode? change) =>
+        Visible($"{change!["what"]}: {change["change"]}: {change["effect"]}{(IsTrue(change["destructive"]) ? " (destructive)" : "")}");
+
     private static Argument<string> FileArgument() => new("FILE") { Description = "Pipeline file." };
 
     // Returns the nodes that still run an older version when the timeout expires.
@@ -139,8 +153,7 @@ internal sealed class ConfigCommands(CliContext context)
         foreach (var problem in response["problems"]!.AsArray()) lines.Add(Visible($"Rejected: {problem}"));
         foreach (var refusal in response["refusals"]!.AsArray())
             lines.Add(Visible($"Rejected: {refusal!["what"]}: {refusal["change"]}: {refusal["effect"]}"));
-        foreach (var change in response["changes"]!.AsArray())
-            lines.Add(Visible($"{change!["what"]}: {change["change"]}: {change["effect"]}"));
+        lines.AddRange(response["changes"]!.AsArray().Select(DescribeChange));
         if (response["routing"] is JsonArray { Count: > 0 } rules)
             lines.Add(Visible($"Routing rules that change at an offset: {string.Join(", ", rules.Select(rule => rule!["rule"]))}"));
         foreach (var warning in response["warnings"]!.AsArray()) lines.Add(Visible($"Warning: {warning}"));

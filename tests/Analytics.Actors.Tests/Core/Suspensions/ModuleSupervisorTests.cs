@@ -101,12 +101,12 @@ public class ModuleSupervisorTests
     }
 
     [Fact]
-    public void A_control_call_that_never_starts_suspends_the_module_and_blames_no_code()
+    public void A_control_call_that_never_starts_suspends_the_module()
     {
         bench.End(bench.Begin("good"), Result("{}"));
         bench.Fail("a", "b", "c");
         bench.Advance(61_000);
-        (bench.IsSuspended, bench.Supervisor["m"].Status.Error).ShouldBe((true, null));
+        bench.IsSuspended.ShouldBeTrue();
     }
 
     [Theory]
@@ -208,10 +208,7 @@ public class ModuleSupervisorTests
         FailAgain();
         bench.Supervisor["m"].CodeReplaced(bench.NowMs);
         FailAgain();
-        (bench.IsSuspended, bench.Supervisor["m"].Status.Error).ShouldBe((true, null), "these stations may have been bad before the skip");
-        (bench.Offer, bench.ProbeOutcome) = (_ => bench.NewCall("d"), Error("broken"));
-        bench.Advance(4_000);
-        bench.Supervisor["m"].Status.Error.ShouldBe("broken");
+        bench.IsSuspended.ShouldBeTrue();
         bench.Outcomes.Skip(3).ShouldBe(["a Error", "b Error", "c Error", "a Deferred", "b Deferred", "c Deferred"]);
     }
 

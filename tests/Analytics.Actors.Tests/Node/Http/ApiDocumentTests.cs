@@ -47,6 +47,7 @@ public sealed class ApiDocumentTests(LiveNodeFixture fixture) : IClassFixture<Li
             ["/api/v1/config/apply"] = pipeline,
             ["/api/v1/config/code"] = pipeline,
             ["/api/v1/modules/prepare"] = """{"current": 1, "text": "{}", "restored": {}}""",
+            ["/api/v1/modules/compare"] = """{"current": 1, "text": "{}", "shards": []}""",
             ["/api/v1/cluster/down"] = """{"node": "node-1", "by": "anna"}""",
             ["/api/v1/cluster/leave"] = """{"node": "node-1", "by": "anna"}""",
         };

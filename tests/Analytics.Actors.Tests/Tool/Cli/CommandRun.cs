@@ -26,11 +26,15 @@ internal sealed record CommandRun(int Code, string Output, string Error)
     /// <summary>Runs a command as in a checkout, where the launcher script provides the workshop commands.</summary>
     public static Task<CommandRun> InWorkshopAsync(params string[] arguments) => RunAsync(Workbench.Commands, arguments);
 
-    private static async Task<CommandRun> RunAsync(WorkshopCommands? workshop, string[] arguments)
+    /// <summary>Runs a command in a terminal whose user gives this reply to every question.</summary>
+    public static Task<CommandRun> ReplyingAsync(string reply, LiveNode node, params string[] arguments) =>
+        RunAsync(null, [.. arguments, "--address", node.Address], Context() with { IsInteractive = true, ReadLine = () => reply });
+
+    private static async Task<CommandRun> RunAsync(WorkshopCommands? workshop, string[] arguments, CliContext? context = null)
     {
         using var output = new StringWriter();
         using var error = new StringWriter();
-        var code = await CommandRoot.RunAsync(arguments, Context(), output, error, CancellationToken.None, workshop);
+        var code = await CommandRoot.RunAsync(arguments, context ?? Context(), output, error, CancellationToken.None, workshop);
         return new CommandRun(code, output.ToString(), error.ToString());
     }
 

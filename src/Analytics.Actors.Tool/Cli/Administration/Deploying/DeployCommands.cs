@@ -2,6 +2,8 @@ using System.CommandLine;
 using System.Net;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
+using Analytics.Actors.Node.Http;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Modules.Archives;
 using Analytics.Actors.Tool.Authoring;
@@ -26,11 +28,12 @@ internal sealed class DeployCommands
     private readonly Option<string> by = NodeClient.By("Operator name to record in the event log.");
     private readonly Option<string> comment = new("--comment") { Description = "Comment to record in the configuration history." };
     private readonly Option<int> wait = new("--wait") { Description = "Seconds to watch the nodes at most.", DefaultValueFactory = _ => 60 };
+    private readonly Option<bool> yes = ApiView.YesOption();
 
     private DeployCommands(CliContext context, Command command)
     {
         this.context = context;
-        foreach (var option in (Option[])[by, comment, wait]) command.Add(option);
+        foreach (var option in (Option[])[by, comment, wait, yes]) command.Add(option);
         view = new ApiView(context, command, isWatched: false, RequestTimeout);
     }
 
@@ -42,14 +45,18 @@ internal sealed class DeployCommands
             Arity = ArgumentArity.ZeroOrOne,
         };
         var expect = new Option<long?>("--expect") { Description = "Deploy only if this version is still the current version." };
-        var command = new Command("deploy", "Upload a pipeline with the code of its modules, and switch all nodes to it or none.") { file, expect };
+        var command = new Command("deploy", "Rehearse a pipeline with the code of its modules, and switch all nodes to it or none.") { file, expect };
         var commands = new DeployCommands(context, command);
-        command.SetAction((parse, cancellation) => commands.DeployAsync(parse, parse.GetValue(file), parse.GetValue(expect), cancellation));
+        var review = new DeploymentReview(context, command, commands.view);
+        command.SetAction((parse, cancellation) => commands.DeployAsync(parse, review, parse.GetValue(file), parse.GetValue(expect), cancellation));
         HelpWithExamples.AddTo(command, """
             Examples:
               analytics modules deploy --comment "New forecast"
-              analytics modules deploy other/pipeline.json --wait 300
+              analytics modules deploy --dry-run
+              analytics modules deploy other/pipeline.json --strict --wait 300
 
+            The nodes first call the current and the new code on the inputs of up to 1,000 stations. A new failure rejects the deployment.
+            After a suspicious difference or a destructive change, the command asks in a terminal, and only warns elsewhere. Use --strict in scripts.
             The nodes need "code": { "deploy": true }, and the caller needs the right "deploy".
             The exit code is 2 if the deployment was rejected. It is 1 if a module was rolled back or fails more often than before, or if a node
             does not run the version yet. It is 0 if no call has ended within --wait.
@@ -66,8 +73,7 @@ internal sealed class DeployCommands
         };
         var command = new Command("rollback", "Return all nodes to earlier code from the store. No local files are needed.") { version };
         var commands = new DeployCommands(context, command);
-        command.SetAction((parse, cancellation) =>
-            commands.SwitchAsync(parse, "rollback", new JsonObject { ["version"] = parse.GetValue(version) }, "", cancellation));
+        command.SetAction((parse, cancellation) => commands.RollBackAsync(parse, parse.GetValue(version), cancellation));
         HelpWithExamples.AddTo(command, """
             Examples:
               analytics modules rollback
@@ -121,8 +127,9 @@ internal sealed class DeployCommands
         ];
     }
 
-    private async Task<int> DeployAsync(ParseResult parse, string? file, long? expected, CancellationToken cancellation)
+    private async Task<int> DeployAsync(ParseResult parse, DeploymentReview review, string? file, long? expected, CancellationToken cancellation)
     {
+        review.CheckOptions(parse);
         file ??= InputFiles.LocalPipeline
             ?? throw new BadArgumentsException("The current directory has no cluster-config/pipeline.json or pipeline.json. Specify the pipeline file.");
         var error = parse.InvocationConfiguration.Error;
@@ -138,32 +145,72 @@ internal sealed class DeployCommands
             if (uploaded is null) return ExitCodeAfterFailure(node);
         }
 
-        var body = new JsonObject { ["text"] = text, ["archive"] = $"{uploaded["archive"]}", ["expected"] = expected };
+        var body = new JsonObject { ["text"] = text, ["archive"] = $"{uploaded["archive"]}", ["expected"] = expected, ["by"] = parse.GetValue(by) };
         var size = $" ({ReportFormat.Count((long)Number(uploaded["files"]), "file")}, {ArchiveUpload.Size(Number(uploaded["bytes"]))})";
-        return await SwitchAsync(parse, "deploy", body, size, cancellation).ConfigureAwait(false);
+        return await view.WithNodeAsync(parse, async node =>
+        {
+            var begunAt = context.Time.GetTimestamp();
+            if (await node.GetAsync(DeploymentWatch.Route, cancellation).ConfigureAwait(false) is not { } state
+                || await review.RehearseAsync(parse, state, body, cancellation).ConfigureAwait(false) is not { } plan)
+                return ExitCodeAfterFailure(node);
+            var report = plan["rehearsal"] is { } rehearsal ? ApiJson.Read<RehearsalReport>(rehearsal) : null;
+            // The plan or the code was refused, or nothing has changed.
+            if (report is null && plan["applied"] is not null)
+                return await FinishAsync(parse, plan, Describe(plan, size), ExitCodeOf(plan)).ConfigureAwait(false);
+            await PrintAsync(parse, PlanLines(plan)).ConfigureAwait(false);
+            if (report is not null) await PrintAsync(parse, RehearsalText.Describe(report, context.Time.GetElapsedTime(begunAt))).ConfigureAwait(false);
+            if (await review.DecideAsync(parse, plan, report ?? new(), body, parse.GetValue(yes), cancellation).ConfigureAwait(false) is var (line, exitCode))
+            {
+                (plan["applied"], plan["refused"]) = (false, exitCode != CommandRoot.Done);
+                plan["observations"] = new JsonArray(line);
+                return await FinishAsync(parse, plan, [line], exitCode).ConfigureAwait(false);
+            }
+
+            // The review holds only for the version that it has compared.
+            body["expected"] ??= (long?)plan["current"];
+            return await SwitchAsync(parse, "deploy", body, size, plan, cancellation).ConfigureAwait(false);
+        }).ConfigureAwait(false);
     }
 
-    private Task<int> SwitchAsync(ParseResult parse, string route, JsonObject body, string size, CancellationToken cancellation) =>
+    private static List<string> PlanLines(JsonNode? plan) => plan?["changes"] is null ? [] : ConfigCommands.DescribePlan(plan);
+
+    private static int ExitCodeOf(JsonNode response) =>
+        IsTrue(response["applied"]) || IsTrue(response["unchanged"]) ? CommandRoot.Done : CommandRoot.BadArguments;
+
+    private async Task<int> RollBackAsync(ParseResult parse, long? version, CancellationToken cancellation)
+    {
+        using var http = NodeClient.Connect(parse, ApiView.LoadTimeout);
+        // A node of release 0.8 lacks this route, and the rollback itself reports any other failure.
+        var path = FormattableString.Invariant($"{Root}/rollback{(version is null ? "" : "?version=")}{version}");
+        if (await new NodeClient(http, TextWriter.Null).GetAsync(path, cancellation).ConfigureAwait(false) is { } plan)
+            await ConfigCommands.AnnounceLossAsync(view, parse, plan, parse.GetValue(yes), cancellation).ConfigureAwait(false);
+        return await SwitchAsync(parse, "rollback", new JsonObject { ["version"] = version }, "", null, cancellation).ConfigureAwait(false);
+    }
+
+    /// <param name="plan">The plan that has been printed, with its rehearsal.</param>
+    private Task<int> SwitchAsync(ParseResult parse, string route, JsonObject body, string size, JsonNode? plan, CancellationToken cancellation) =>
         view.WithNodeAsync(parse, async node =>
         {
             (body["by"], body["comment"]) = (parse.GetValue(by), parse.GetValue(comment));
             if (await node.GetAsync(DeploymentWatch.Route, cancellation).ConfigureAwait(false) is not { } before
                 || await PostAsync(parse, node, route, body, cancellation).ConfigureAwait(false) is not { } response)
                 return ExitCodeAfterFailure(node);
-            await PrintAsync(parse, Describe(response, size)).ConfigureAwait(false);
-            var exitCode = IsTrue(response["applied"]) || IsTrue(response["unchanged"]) ? CommandRoot.Done : CommandRoot.BadArguments;
-            if (IsTrue(response["applied"]))
-            {
-                var (lines, isGood) = await new DeploymentWatch(response, before, context.Time)
-                    .RunAsync(node, TimeSpan.FromSeconds(parse.GetValue(wait)), cancellation).ConfigureAwait(false);
-                await PrintAsync(parse, lines.Select(line => Visible(line))).ConfigureAwait(false);
-                response["observations"] = new JsonArray([.. lines.Select(line => (JsonNode)line)]);
-                if (!isGood) exitCode = CommandRoot.Failed;
-            }
-
-            if (view.AsJson(parse)) await parse.InvocationConfiguration.Output.WriteLineAsync(Json(response)).ConfigureAwait(false);
-            return exitCode;
+            if (plan is not null) response["rehearsal"] = plan["rehearsal"]?.DeepClone();
+            await PrintAsync(parse, Describe(response, size).Except(PlanLines(plan))).ConfigureAwait(false);
+            if (!IsTrue(response["applied"])) return await FinishAsync(parse, response, [], ExitCodeOf(response)).ConfigureAwait(false);
+            var (lines, isGood) = await new DeploymentWatch(response, before, context.Time) { AcceptsFailures = body["accepted"] is JsonArray { Count: > 0 } }
+                .RunAsync(node, TimeSpan.FromSeconds(parse.GetValue(wait)), cancellation).ConfigureAwait(false);
+            response["observations"] = ApiJson.ToArray(lines);
+            return await FinishAsync(parse, response, lines.Select(line => Visible(line)), isGood ? CommandRoot.Done : CommandRoot.Failed)
+                .ConfigureAwait(false);
         });
+
+    private async Task<int> FinishAsync(ParseResult parse, JsonNode response, IEnumerable<string> lines, int exitCode)
+    {
+        await PrintAsync(parse, lines).ConfigureAwait(false);
+        if (view.AsJson(parse)) await parse.InvocationConfiguration.Output.WriteLineAsync(Json(response)).ConfigureAwait(false);
+        return exitCode;
+    }
 
     private async Task<JsonNode?> PostAsync(ParseResult parse, NodeClient node, string route, JsonObject body, CancellationToken cancellation)
     {

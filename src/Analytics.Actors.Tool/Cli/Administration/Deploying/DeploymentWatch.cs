@@ -22,6 +22,9 @@ internal sealed class DeploymentWatch(JsonNode applied, JsonNode before, TimePro
     private readonly long version = (long)Number(applied["version"]);
     private JsonNode? state;
 
+    /// <summary>True if the operator has accepted that more calls fail.</summary>
+    public bool AcceptsFailures { get; init; }
+
     private IEnumerable<JsonNode> Trials => Items(state, "trials").Where(trial => Number(trial["version"]) == version);
 
     private IEnumerable<JsonNode> RolledBack => Items(state, "rolled_back");
@@ -31,8 +34,16 @@ internal sealed class DeploymentWatch(JsonNode applied, JsonNode before, TimePro
     // The modules whose first success is awaited. After a manual rollback, there are none.
     private IEnumerable<string> Awaited => Trials.Concat(RolledBack).Select(module => $"{module["module"]}").Distinct();
 
+    // A dependent that failed before the deployment says nothing about it.
+    private IEnumerable<string> Watched => Awaited.Union(Trials.SelectMany(DependentsOf)
+        .Where(module => !Items(before, "nodes").SelectMany(node => LinesOf(node, module)).Any(line => line["last_error"] is not null)));
+
+    private IEnumerable<string> Worse => Watched.Where(FailsMoreOften);
+
+    private bool IsComparing => Current.Any(node => IsTrue(node["comparing"]));
+
     private IEnumerable<string> Failing =>
-        Awaited.Union(Items(applied, "changed").Select(module => $"{module}")).Where(module => ErrorOf(module) is not null);
+        Watched.Union(Items(applied, "changed").Select(module => $"{module}")).Where(module => ErrorOf(module) is not null);
 
     private IEnumerable<JsonNode> Behind => Items(state, "nodes").Where(node => Number(node["version"]) < Number(state!["version"]));
 
@@ -49,19 +60,24 @@ internal sealed class DeploymentWatch(JsonNode applied, JsonNode before, TimePro
             if (state is null)
                 return ([$"Version {version} was stored, but the node no longer responds. The new code may have crashed it. Check its log."], false);
             if (IsReplaced) return ([$"Another deployment or rollback has replaced version {version}. Run: analytics config show"], false);
-            settledAt = Behind.Any() || Failing.Any() || !Awaited.All(HasWorked) ? null : settledAt ?? time.GetTimestamp();
+            var isOpen = Trials.Any(trial => IsInFirstBatch($"{trial["module"]}")) || (IsComparing && Trials.Any());
+            settledAt = isOpen || Behind.Any() || Failing.Any() || !Awaited.All(HasWorked) ? null : settledAt ?? time.GetTimestamp();
             if (time.GetElapsedTime(begun) >= limit || (settledAt is { } since && (!Trials.Any() || time.GetElapsedTime(since) >= Confirmation))) break;
         }
 
-        List<string> lines = [.. Awaited.Union(Failing).SelectMany(module => Describe(module, time.GetElapsedTime(begun)))];
+        List<string> lines = [.. Awaited.Union(Failing).Union(Worse).SelectMany(module => Describe(module, time.GetElapsedTime(begun)))];
         if (string.Join(", ", Behind.Select(one => one["node"])) is { Length: > 0 } behind)
             lines.Add($"Version {state["version"]} is not yet active on {behind}. Check /health and the log there.");
         // The code may have ended these processes.
         var gone = Awaited.All(HasWorked) ? [] : Items(applied, "loaded").Select(name => $"{name}")
             .Except(Items(state, "nodes").Select(one => $"{one["node"]}")).ToList();
         lines.AddRange(gone.Select(name => $"{name} has loaded the code, and no longer responds. Check its log."));
-        return (lines, gone.Count == 0 && !Behind.Any() && !RolledBack.Any() && !Failing.Any() && !Awaited.Any(FailsMoreOften));
+        return (lines, gone.Count == 0 && !Behind.Any() && !RolledBack.Any() && !Failing.Any() && (AcceptsFailures || !Worse.Any()));
     }
+
+    private static IEnumerable<string> DependentsOf(JsonNode trial) => Items(trial, "dependents").Select(module => $"{module}");
+
+    private bool IsInFirstBatch(string module) => Current.SelectMany(node => LinesOf(node, module)).Any(line => IsTrue(line["in_first_batch"]));
 
     private bool FailsMoreOften(string module) =>
         FailedShare(Current, module) > (HasWorked(module) ? FailedShare(Items(before, "nodes"), module) + FailedShareTolerance : 0);
@@ -81,11 +97,15 @@ internal sealed class DeploymentWatch(JsonNode applied, JsonNode before, TimePro
 
     private IEnumerable<string> Describe(string module, TimeSpan watched)
     {
+        // The retries of a failing call need time to show.
+        var isSettled = watched >= Confirmation;
         var failed = Sum(Current, module, "failures");
         if (RolledBack.FirstOrDefault(notice => $"{notice["module"]}" == module) is { } rollback)
         {
             var (repeated, lost) = (CountSinceBefore(module, "repeated_calls"), CountSinceBefore(module, "failed_calls"));
             yield return $"{rollback["text"]}";
+            // The failures were those of another module.
+            if (repeated + lost == 0) yield break;
             yield return ErrorOf(module) is { } again ? $"{module} has not recovered yet. Last error: {again}"
                 : $"{Calls(repeated)} {(repeated == 1 ? "was" : "were")} repeated, and {(lost == 0 ? "none was lost" : $"{Calls(lost)} failed")}.";
         }
@@ -95,15 +115,19 @@ internal sealed class DeploymentWatch(JsonNode applied, JsonNode before, TimePro
         }
         else if (HasWorked(module))
         {
-            yield return failed == 0 ? $"{module} works."
-                : $"{module} works, but {Count(failed)} of {Calls(failed + Sum(Current, module, "successes"))} failed. It stays deployed. "
-                + "Run: analytics cluster status";
+            var calls = Calls(failed + Sum(Current, module, "successes"));
+            var harmed = Trials.Where(trial => $"{trial["module"]}" == module).SelectMany(DependentsOf).Intersect(Failing.Union(Worse)).FirstOrDefault();
+            yield return failed > 0 ? $"{module} has failed {Count(failed)} of {calls}. "
+                    + $"{(IsComparing ? "The cluster may still roll it back" : "It has not been rolled back")}. Run: analytics cluster status"
+                : harmed is not null ? $"{module} returns results, but its dependent {harmed} fails."
+                : IsInFirstBatch(module) || !isSettled ? $"{module} has completed {calls} so far. Its trial continues."
+                : $"{module} works.";
         }
         else
         {
             var isProtected = Trials.Any(trial => $"{trial["module"]}" == module && IsTrue(trial["has_previous"]));
             yield return $"No call of {Unproven(module) ?? module} has succeeded within {watched.TotalSeconds:0} s"
-                + (failed == 0 ? "." : $", and {Calls(failed)} failed.") + (isProtected ? " If it is suspended, the cluster rolls it back." : "");
+                + (failed == 0 ? "." : $", and {Calls(failed)} failed.") + (isProtected ? " If it fails where the previous code succeeds, the cluster rolls it back." : "");
         }
     }
 

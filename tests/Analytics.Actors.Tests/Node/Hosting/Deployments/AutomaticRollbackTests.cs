@@ -22,16 +22,16 @@ public sealed class AutomaticRollbackTests : IAsyncLifetime
         await cluster.BeginAsync(2);
         await File.AppendAllTextAsync(cluster.PathOf("modules/other.py"), "\n# changed");
         cluster.Write("bad", Raises, pipeline: DeploymentCluster.Text(""", "settings": { "suffix": "!" }"""));
-        var deploying = cluster.TryDeployAsync();
+        var deploying = cluster.TryDeployAsync("--no-rehearsal");
         await cluster.Node.WaitUntilAsync("version 3", async () => await cluster.VersionAsync() == 3);
         await cluster.SwitchedAsync();
         var other = cluster.Node.Host.Context.Modules.All["other"];
         await cluster.SendAsync("first");
 
-        const string Notice = "Module m was rolled back to the code of version 2, because the code of version 3 was suspended: ValueError: bad <model>";
+        const string Notice = "Module m was rolled back to the code of version 2, because the code of version 3 makes m fail where the previous code succeeds";
         var run = await deploying;
         run.Code.ShouldBe(1, run.Output + run.Error);
-        run.Output.ShouldMatch($@"{Notice}.*\n\d+ calls were repeated, and none was lost.");
+        run.Output.ShouldMatch($@"{Notice}, for example for station S\d: ValueError: bad <model>.*\n\d+ calls were repeated, and none was lost.");
         cluster.Node.Host.Context.Modules.All["other"].ShouldBeSameAs(other);
         foreach (var command in (string[])["config show", "cluster tail --once", "cluster status", "modules list"])
             (await cluster.RunAsync(command.Split(' '))).Output.ShouldContain(Notice, customMessage: command);
@@ -62,6 +62,19 @@ public sealed class AutomaticRollbackTests : IAsyncLifetime
     }
 
     [Fact, Trait("Tier", "Gate")]
+    public async Task The_first_success_after_an_hour_does_not_end_the_trial_within_its_batch()
+    {
+        await cluster.BeginAsync();
+        await cluster.DeployAsync("bad", $"while station_id == 'S8': assert not os.path.exists(r'{cluster.PathOf("late")}'); time.sleep(0.01)");
+        cluster.Sql("UPDATE code_trial SET started_ms = 0");
+        await cluster.SendAsync();
+        await WorkedAsync("m");
+        cluster.Node.Host.Running!.Admin.Deployments.Rollback.IsInFirstBatch("m").ShouldBeTrue();
+        await File.WriteAllTextAsync(cluster.PathOf("late"), "");
+        await cluster.Node.Log.WaitFor("ModuleRolledBack");
+    }
+
+    [Fact, Trait("Tier", "Gate")]
     public async Task A_failing_batch_handler_rolls_its_module_back()
     {
         var text = DeploymentCluster.Text().Replace("""{ "deadline": "10min" } , "code": "python:other""", """{ "handler": "python:send:f" }, "code": "python:other""");
@@ -83,16 +96,15 @@ public sealed class AutomaticRollbackTests : IAsyncLifetime
     }
 
     [Fact, Trait("Tier", "Gate")]
-    public async Task If_the_previous_code_fails_too_the_module_stays_suspended_with_it()
+    public async Task A_service_that_is_down_rolls_nothing_back()
     {
         await cluster.BeginAsync();
         await cluster.DeployAsync("second", NeedsService);
         await cluster.DeployAsync("third", NeedsService);
         await File.WriteAllTextAsync(cluster.PathOf("down"), "");
         await cluster.SendAsync();
-        await cluster.Node.Log.WaitFor("ModuleRolledBack");
-        await cluster.SwitchedAsync();
-        await RequireNoRollbackAsync(5, "second");
+        await RequireNoRollbackAsync(4, "third");
+        cluster.Node.Host.Running!.Admin.Deployments.Rollback.Comparisons.ShouldBePositive();
     }
 
     [Theory, Trait("Tier", "Gate")]
@@ -195,7 +207,7 @@ public sealed class AutomaticRollbackTests : IAsyncLifetime
     public async Task A_manual_rollback_skips_no_edit_that_followed_code_that_never_worked()
     {
         await cluster.BeginAsync();
-        await cluster.DeployAsync("bad", Raises, DeploymentCluster.Text(""", "maxPause": 0"""));
+        await cluster.DeployAsync("bad", Raises, DeploymentCluster.Text(""", "maxPause": 0, "rehearse": false"""));
         await cluster.SendAsync();
         await cluster.Node.WaitUntilAsync("the failures", () =>
             Task.FromResult(cluster.Node.Host.Running!.Calls!.StatusOf("m").Failures == DeploymentCluster.Stations));
@@ -207,16 +219,16 @@ public sealed class AutomaticRollbackTests : IAsyncLifetime
     }
 
     [Fact, Trait("Tier", "Gate")]
-    public async Task The_command_fails_if_the_code_fails_for_many_stations_without_a_suspension()
+    public async Task The_command_fails_if_the_code_fails_for_many_stations_without_a_rollback()
     {
         await cluster.BeginAsync();
-        cluster.Write("partial", "assert station_id not in ('S1', 'S2')", pipeline: DeploymentCluster.Text(""", "retries": 0"""));
-        var deploying = cluster.TryDeployAsync();
+        cluster.Write("partial", "assert station_id not in ('S1', 'S2')", pipeline: DeploymentCluster.Text(""", "retries": 0, "rehearse": false"""));
+        var deploying = cluster.TryDeployAsync("--no-rehearsal");
         await cluster.Node.WaitUntilAsync("version 3", async () => await cluster.VersionAsync() == 3);
         await cluster.SwitchedAsync();
         await cluster.SendAsync();
         var run = await deploying;
-        (run.Code, run.Lines[^1]).ShouldBe((1, "m works, but 2 of 8 calls failed. It stays deployed. Run: analytics cluster status"));
+        (run.Code, run.Lines[^1]).ShouldBe((1, "m has failed 2 of 8 calls. It has not been rolled back. Run: analytics cluster status"));
     }
 
     [Fact, Trait("Tier", "Gate")]
@@ -238,7 +250,7 @@ public sealed class AutomaticRollbackTests : IAsyncLifetime
     }
 
     [Fact, Trait("Tier", "Gate")]
-    public async Task The_rollback_of_a_module_does_not_end_the_trial_of_its_dependent()
+    public async Task A_module_and_its_dependent_that_were_deployed_together_return_together()
     {
         await cluster.BeginAsync();
         await cluster.DeployAsync("first", pipeline: Dependent(""));
@@ -248,6 +260,7 @@ public sealed class AutomaticRollbackTests : IAsyncLifetime
         await cluster.DeployAsync("bad", Raises, Dependent(""", "settings": { "suffix": "!" }"""));
         await cluster.SendAsync("first");
         await cluster.Node.WaitUntilAsync("both rollbacks", async () => (await cluster.StateAsync())["rolled_back"]!.AsArray().Count == 2);
+        (await cluster.VersionAsync()).ShouldBe(5);
 
         static string Dependent(string m) => DeploymentCluster.Text(m, otherRetries: """2, "dependsOn": ["m"]""");
     }
@@ -258,10 +271,11 @@ public sealed class AutomaticRollbackTests : IAsyncLifetime
     private async Task RequireNoRollbackAsync(long version, string tag)
     {
         var host = cluster.Node.Host;
-        await cluster.Node.WaitUntilAsync("the code is blamed", () => Task.FromResult(host.Running!.Calls!.StatusOf("m").Error is not null));
+        await cluster.Node.WaitUntilAsync("the suspension", () => Task.FromResult(host.Running!.Calls!.Outages.Any(outage => outage.ForMs > 2_000)));
         // Version checks and reviews alternate, so the node has reviewed the failure once it runs two further versions.
         foreach (var retries in (string[])["8", "9"])
             await cluster.ApplyAsync(host.Pipeline.Text.Replace($"\"retries\": {host.Pipeline.Modules["other"].Retries}", $"\"retries\": {retries}"));
+        await cluster.Node.WaitUntilAsync("the comparison", () => Task.FromResult(!host.Running!.Admin.Deployments.Rollback.IsComparing));
         (await cluster.VersionAsync()).ShouldBe(version + 2);
         File.Delete(cluster.PathOf("down"));
         await cluster.RequireUploadsAsync(tag);

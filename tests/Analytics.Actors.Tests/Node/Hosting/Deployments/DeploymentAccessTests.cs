@@ -58,9 +58,9 @@ public sealed class DeploymentAccessTests : IAsyncLifetime
         {
             ["text"] = DeploymentCluster.Text(otherRetries: "7"), ["archive"] = archives[0], ["version"] = 2, ["current"] = 3, ["restored"] = new JsonObject(),
         };
-        foreach (var route in (string[])["deploy", "rollback", "prepare", "prepare?scope=node", "archives"])
+        foreach (var route in (string[])["deploy", "rollback", "prepare", "prepare?scope=node", "archives", "rehearse", "compare"])
             (await PostAsync($"modules/{route}", Steer, Json(body))).Status.ShouldBe(HttpStatusCode.Forbidden, route);
-        foreach (var route in (string[])["deploy", "rollback", "archives"])
+        foreach (var route in (string[])["deploy", "rollback", "archives", "rehearse"])
             (await PostAsync($"modules/{route}", Peer, Json(body))).Status.ShouldBe(HttpStatusCode.Forbidden, route);
         foreach (var route in (string[])["plan", "code?prepare=true", "apply"])
             (await PostAsync($"config/{route}", Steer, Json(body))).Status.ShouldBe(HttpStatusCode.OK, route);

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tests.Node.Http;
 using Analytics.Actors.Tests.Tool.Cli;
@@ -89,11 +90,11 @@ internal sealed class DeploymentCluster : IAsyncDisposable
 
     public Task<CommandRun> TryDeployAsync(params string[] options) => RunAsync(["modules", "deploy", PathOf("pipeline.json"), .. options]);
 
-    /// <summary>Deploys module m without watching it, and waits until all nodes run the version.</summary>
+    /// <summary>Deploys module m without a rehearsal or a watch, and waits until all nodes run the version.</summary>
     public async Task DeployAsync(string tag, string inCall = "pass", string? pipeline = null)
     {
         Write(tag, inCall, pipeline: pipeline);
-        var run = await TryDeployAsync("--wait", "0", "--by", "anna");
+        var run = await TryDeployAsync("--no-rehearsal", "--wait", "0", "--by", "anna");
         run.Output.ShouldContain("Loaded on", customMessage: run.Output + run.Error);
         await SwitchedAsync();
     }
@@ -131,6 +132,8 @@ internal sealed class DeploymentCluster : IAsyncDisposable
             Enumerable.Range(1, sent).Select(count => string.Join(' ', Enumerable.Repeat(count, Stations))), ignoreOrder: true);
         uploads.MaxBy(stations => (int)stations[0]!["n"]!)!.Select(station => (string?)station!["tag"]).ShouldAllBe(found => found == tag);
     }
+
+    public Task<List<FetchedRecord>> OutputsAsync(string module) => project.OutputsAsync(module);
 
     /// <summary>Runs a statement in the store, and returns its first value.</summary>
     public object? Sql(string statement)

@@ -112,7 +112,7 @@ public sealed class DeploymentTests : IAsyncLifetime
         var runs = await Task.WhenAll(tags.Zip([cluster.Node, other], (tag, node) =>
             Tool.Cli.CommandRun.AtAsync(node, "modules", "deploy", cluster.PathOf($"{tag}/pipeline.json"), "--wait", "0")));
         var loser = runs.Single(run => run.Code == 2);
-        loser.Output.ShouldStartWith("Nothing was changed, because the current version is 3.");
+        loser.Lines[^1].ShouldStartWith("Nothing was changed, because the current version is 3.");
         await cluster.SwitchedAsync();
         await cluster.SendAsync(tags[1 - Array.IndexOf(runs, loser)]);
     }

@@ -1,0 +1,39 @@
+namespace Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
+
+/// <summary>Decides which differences reject a deployment, and which need consent.</summary>
+internal static class Findings
+{
+    public const string Minor = "minor", Suspicious = "suspicious", Rejected = "rejected";
+
+    // A field of fewer stations can come and go with an ordinary retraining.
+    private const int StationsMin = 5;
+
+    public static ModuleComparison Judge(ModuleComparison module) =>
+        module with { Differences = module.Differences.ConvertAll(difference => difference with { Severity = SeverityOf(module, difference) }) };
+
+    /// <summary>Returns true if so many stations have a difference that it cannot be chance, so it needs no repetition.</summary>
+    public static bool IsEvident(ModuleComparison module, string kind, int stations) =>
+        kind == Difference.Failure ? module is { HasCurrent: true, Repaired: 0, Current.Failed: 0 } && stations >= 20
+        : stations >= 20 && stations >= 0.8 * module.Stations;
+
+    private static string SeverityOf(ModuleComparison module, DifferenceCount difference)
+    {
+        if (!difference.Confirmed) return Minor;
+        if (difference.Kind == Difference.Failure) return module.HasCurrent ? Rejected : Suspicious;
+        var count = difference.Stations;
+        var (before, after) = module.Fields.GetValueOrDefault(difference.Field);
+        var isSuspicious = difference.Kind switch
+        {
+            Difference.NoResult => 2 * count > module.Current.Results,
+            Difference.Slower => 2 * count > module.Current.Timed || Difference.IsSlower(module.Current.MeanMs, module.New.MeanMs),
+            _ when 2 * count > module.Compared => true,
+            _ when count < StationsMin => false,
+            Difference.Missing => 10 * after.Stations <= before.Stations,
+            Difference.Blank => 10 * after.Filled < before.Filled,
+            Difference.Larger => 2 * count > before.Filled || after.AbsoluteSum >= Difference.Tenfold * before.AbsoluteSum,
+            Difference.Smaller => 2 * count > before.Filled || before.AbsoluteSum >= Difference.Tenfold * after.AbsoluteSum,
+            _ => true,
+        };
+        return isSuspicious ? Suspicious : Minor;
+    }
+}

@@ -1,0 +1,116 @@
+using Analytics.Actors.Core.Records;
+
+namespace Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
+
+/// <summary>The totals of one version of a module. All counts are numbers of stations.</summary>
+/// <param name="Timed">The stations for which both versions have a duration.</param>
+internal readonly record struct VersionTotals(int Failed, int Results, int Timed, double TotalMs)
+{
+    public double? MeanMs => Timed == 0 ? null : TotalMs / Timed;
+
+    public static VersionTotals operator +(VersionTotals left, VersionTotals right) =>
+        new(left.Failed + right.Failed, left.Results + right.Results, left.Timed + right.Timed, left.TotalMs + right.TotalMs);
+}
+
+/// <summary>The totals of one field in one version. All counts are numbers of stations, and each station adds its means to the sums.</summary>
+internal readonly record struct FieldTotals(int Stations, int Filled, int Numeric, double Sum, double AbsoluteSum, string? Type)
+{
+    public double? Mean => Numeric == 0 ? null : Sum / Numeric;
+
+    public static FieldTotals operator +(FieldTotals left, FieldTotals right) => new(
+        left.Stations + right.Stations, left.Filled + right.Filled, left.Numeric + right.Numeric, left.Sum + right.Sum, left.AbsoluteSum + right.AbsoluteSum,
+        left.Filled > 0 ? left.Type : right.Type ?? left.Type);
+
+    public static FieldTotals Of(FieldProfile? field) =>
+        field is null ? default : new(1, Math.Sign(field.Filled), Math.Sign(field.Numbers), field.Mean, field.Magnitude, field.TypeName);
+}
+
+internal readonly record struct FieldComparison(FieldTotals Current, FieldTotals New);
+
+/// <summary>The stations that have one <see cref="Difference"/>.</summary>
+/// <param name="Confirmed">False if the difference may be random.</param>
+internal sealed record DifferenceCount(string Kind, string Field, int Stations, string Example, bool Confirmed)
+{
+    /// <summary>Set by <see cref="Findings"/>.</summary>
+    public string Severity { get; init; } = Findings.Minor;
+}
+
+/// <summary>The stations that fail only with the new version, and whose errors differ only in station ids and numbers.</summary>
+internal sealed record ErrorCount(string Id, string Text, int Stations, string Example)
+{
+    public static string IdOf(string module, string error, string station) =>
+        FormattableString.Invariant($"{module}:{CallDetails.ErrorHashOf(error, station):x8}");
+}
+
+/// <summary>The comparison of two versions of a module. The comparisons of different stations or nodes can be added up.</summary>
+/// <param name="Changed">False if the module is called only because it depends on a changed module.</param>
+/// <param name="HasCurrent">False if only the new version is called.</param>
+internal sealed record ModuleComparison(string Module, bool Changed, bool HasCurrent)
+{
+    /// <summary>The stations for which a version was called.</summary>
+    public int Stations { get; set; }
+
+    /// <summary>The stations for which both versions have a result. <see cref="Fields"/> covers their last such results.</summary>
+    public int Compared { get; set; }
+
+    /// <summary>The stations that fail only with the current version.</summary>
+    public int Repaired { get; set; }
+
+    public VersionTotals Current { get; set; }
+    public VersionTotals New { get; set; }
+    public OrderedDictionary<string, FieldComparison> Fields { get; init; } = new(StringComparer.Ordinal);
+    public List<ErrorCount> Errors { get; init; } = [];
+    public List<DifferenceCount> Differences { get; init; } = [];
+
+    /// <summary>Adds up the comparisons of several nodes. A node that has the current version outranks those that lack it.</summary>
+    public static ModuleComparison Merge(IReadOnlyList<ModuleComparison> all)
+    {
+        var parts = all.Where(part => part.HasCurrent || !all.Any(other => other is { HasCurrent: true, Stations: > 0 })).ToList();
+        var total = new ModuleComparison(parts[0].Module, parts.Exists(part => part.Changed), parts.TrueForAll(part => part.HasCurrent))
+        {
+            Stations = parts.Sum(part => part.Stations),
+            Compared = parts.Sum(part => part.Compared),
+            Repaired = parts.Sum(part => part.Repaired),
+            Differences = [.. parts.SelectMany(part => part.Differences).GroupBy(one => (one.Kind, one.Field))
+                .Select(alike => alike.MaxBy(one => one.Confirmed)! with { Stations = alike.Sum(one => one.Stations) })],
+        };
+        foreach (var part in parts)
+        {
+            total.Current += part.Current;
+            total.New += part.New;
+            part.Errors.ForEach(total.AddError);
+            foreach (var (path, field) in part.Fields) total.AddField(path, field.Current, field.New);
+        }
+
+        return total;
+    }
+
+    public void Add(string station, RunPair pair)
+    {
+        if (pair.New.WasCalled || pair.Current?.WasCalled == true) Stations++;
+        if (pair is { Current.Failure: not null, New.HasSucceeded: true }) Repaired++;
+        var isTimed = pair.New.HasSucceeded && pair.Current?.HasSucceeded != false;
+        Current += TotalsOf(pair.Current);
+        New += TotalsOf(pair.New);
+        if (pair is { IsNewFailure: true, New.Failure.Reason: var error }) AddError(new(ErrorCount.IdOf(Module, error, station), error, 1, station));
+        if (pair.Results.LastOrDefault() is not ({ } before, { } after)) return;
+        Compared++;
+        foreach (var path in before.Fields.Keys.Union(after.Fields.Keys))
+            AddField(path, FieldTotals.Of(before.Fields.GetValueOrDefault(path)), FieldTotals.Of(after.Fields.GetValueOrDefault(path)));
+
+        VersionTotals TotalsOf(ModuleRun? run) =>
+            run is null ? default : new(run.Failure is null ? 0 : 1, run.HasResult ? 1 : 0, isTimed ? 1 : 0, isTimed ? run.DurationMs!.Value : 0);
+    }
+
+    private void AddField(string path, FieldTotals current, FieldTotals next)
+    {
+        if (Fields.TryGetValue(path, out var known) || Fields.Count < ResultProfile.FieldsMax) Fields[path] = new(known.Current + current, known.New + next);
+    }
+
+    private void AddError(ErrorCount error)
+    {
+        var index = Errors.FindIndex(known => known.Id == error.Id);
+        if (index < 0) Errors.Add(error);
+        else Errors[index] = Errors[index] with { Stations = Errors[index].Stations + error.Stations };
+    }
+}

@@ -1,0 +1,98 @@
+using System.Text.Json;
+
+namespace Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
+
+/// <summary>The JSON types of the values of a field. Null has no type.</summary>
+[Flags]
+internal enum FieldTypes { None = 0, Number = 1, String = 2, Boolean = 4, Object = 8 }
+
+/// <summary>Summarizes the values of one field of one result. The elements of a list count as values of the list's field.</summary>
+internal sealed class FieldProfile(string? parent)
+{
+    // Smaller numbers are rounding errors, and the sums of larger numbers could overflow.
+    private const double Tiny = 1e-9, Huge = 1e100;
+
+    private double sum, absoluteSum;
+
+    public string? Parent => parent;
+    public FieldTypes Types { get; private set; }
+    public int Numbers { get; private set; }
+
+    /// <summary>The number of nested lists around the values.</summary>
+    public int Depth { get; private set; }
+
+    /// <summary>The number of values that are null, zero or an empty string.</summary>
+    public int Blanks { get; private set; }
+
+    /// <summary>The number of all other values.</summary>
+    public int Filled { get; private set; }
+
+    public double Mean => sum / Math.Max(1, Numbers);
+
+    /// <summary>The mean absolute value, in which positive and negative numbers do not cancel out.</summary>
+    public double Magnitude => absoluteSum / Math.Max(1, Numbers);
+
+    public string TypeName => Depth > 0 && Filled + Blanks == 0 ? "empty list"
+        : string.Concat(Enumerable.Repeat("list of ", Depth)) + (Types == FieldTypes.None ? "null" : $"{Types}".ToLowerInvariant());
+
+    public void AddList(int depth) => Depth = Math.Max(Depth, depth);
+
+    public void Add(JsonElement value)
+    {
+        var number = value.ValueKind == JsonValueKind.Number && value.TryGetDouble(out var parsed) ? Math.Clamp(parsed, -Huge, Huge) : 0;
+        var (type, isFilled) = value.ValueKind switch
+        {
+            JsonValueKind.Number => (FieldTypes.Number, Math.Abs(number) >= Tiny),
+            JsonValueKind.String => (FieldTypes.String, !value.ValueEquals(""u8)),
+            JsonValueKind.True or JsonValueKind.False => (FieldTypes.Boolean, true),
+            JsonValueKind.Object => (FieldTypes.Object, true),
+            _ => (FieldTypes.None, false),
+        };
+        Types |= type;
+        if (type == FieldTypes.Number) Numbers++;
+        if (isFilled) (Filled, sum, absoluteSum) = (Filled + 1, sum + number, absoluteSum + Math.Abs(number));
+        else Blanks++;
+    }
+}
+
+/// <summary>The fields of one result by their paths, such as <c>quantiles.p90</c>.</summary>
+internal sealed class ResultProfile
+{
+    public const int FieldsMax = 1_000;
+    private const int NameLengthMax = 100, IdDigits = 3;
+
+    public ResultProfile(ReadOnlyMemory<byte> json)
+    {
+        using var document = JsonDocument.Parse(json);
+        AddFields(document.RootElement, null);
+    }
+
+    public OrderedDictionary<string, FieldProfile> Fields { get; } = new(StringComparer.Ordinal);
+
+    // Times and ids as keys differ between stations, so their values form one field.
+    private static bool IsId(string key) => key is [>= '0' and <= '9', ..] || key.Count(char.IsAsciiDigit) >= IdDigits;
+
+    private void AddFields(JsonElement fields, string? parent)
+    {
+        foreach (var field in fields.EnumerateObject())
+        {
+            var name = field.Name.Length <= NameLengthMax ? field.Name : string.Concat(field.Name.EnumerateRunes().Take(NameLengthMax));
+            var path = parent is null ? name : $"{parent}.{(IsId(name) ? "*" : name)}";
+            if (!Fields.TryGetValue(path, out var profile) && Fields.Count < FieldsMax) Fields.Add(path, profile = new FieldProfile(parent));
+            if (profile is not null) AddValue(field.Value, path, profile, 0);
+        }
+    }
+
+    private void AddValue(JsonElement value, string path, FieldProfile profile, int depth)
+    {
+        if (value.ValueKind == JsonValueKind.Array)
+        {
+            profile.AddList(depth + 1);
+            foreach (var element in value.EnumerateArray()) AddValue(element, path, profile, depth + 1);
+            return;
+        }
+
+        profile.Add(value);
+        if (value.ValueKind == JsonValueKind.Object) AddFields(value, path);
+    }
+}

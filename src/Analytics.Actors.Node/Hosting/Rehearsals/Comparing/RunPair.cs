@@ -1,0 +1,85 @@
+using Analytics.Actors.Core.Modules;
+
+namespace Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
+
+/// <summary>The consecutive calls of one version of a module for one station. They end with the first failure.</summary>
+internal sealed class ModuleRun
+{
+    /// <summary>The result of each round, or null if the round had none.</summary>
+    public List<ResultProfile?> Results { get; } = [];
+
+    public CallOutcome? Failure { get; private set; }
+
+    /// <summary>The duration of the fastest successful call, which a busy machine affects least.</summary>
+    public double? DurationMs { get; private set; }
+
+    public bool WasCalled => Failure is not null || DurationMs is not null;
+    public bool HasSucceeded => Failure is null && DurationMs is not null;
+    public bool HasResult => Failure is null && Results.Exists(result => result is not null);
+
+    /// <param name="outcome">Null if the module was skipped.</param>
+    public void Add(CallOutcome? outcome)
+    {
+        Results.Add(outcome is { Kind: CallOutcomeKind.Result, Json: var json } ? new ResultProfile(json) : null);
+        if (outcome is { IsSuccess: true, DurationUs: var us }) DurationMs = Math.Min(DurationMs ?? double.MaxValue, us / 1000.0);
+        else Failure ??= outcome;
+    }
+}
+
+/// <summary>A way in which the new version of a module differs from the current one for a station.</summary>
+/// <param name="Field">Empty if the difference concerns the whole call.</param>
+internal readonly record struct Difference(string Module, string Kind, string Field = "")
+{
+    public const string Failure = "failure", NoResult = "no-result", Slower = "slower";
+    public const string Missing = "missing", Type = "type", Blank = "blank", Larger = "larger", Smaller = "smaller";
+
+    /// <summary>A tenfold change, with a margin for rounded results.</summary>
+    public const double Tenfold = 9.5;
+
+    public static bool IsSlower(double? currentMs, double? newMs) => newMs > 20 && newMs >= 5 * currentMs;
+}
+
+/// <summary>Compares the runs of both versions of a module for one station.</summary>
+/// <param name="Current">Null if there is no current version to call.</param>
+internal sealed record RunPair(string Module, ModuleRun? Current, ModuleRun New)
+{
+    public bool IsNewFailure => New.Failure is not null && Current?.HasSucceeded != false;
+
+    /// <summary>The rounds in which both versions have a result.</summary>
+    public IEnumerable<(ResultProfile Current, ResultProfile New)> Results =>
+        (Current?.Results ?? []).Zip(New.Results).Where(round => round is (not null, not null)).Select(round => (round.First!, round.Second!));
+
+    public HashSet<Difference> FindDifferences()
+    {
+        if (New.Failure is not null) return IsNewFailure ? [new(Module, Difference.Failure)] : [];
+        HashSet<Difference> found = [];
+        if (Current?.Results.Zip(New.Results).Any(round => round is (not null, null)) == true) found.Add(new(Module, Difference.NoResult));
+        if (Difference.IsSlower(Current?.DurationMs, New.DurationMs)) found.Add(new(Module, Difference.Slower));
+        foreach (var (current, next) in Results)
+        {
+            foreach (var (path, before) in current.Fields)
+            {
+                // The loss of an object is reported once, and not for each of its fields.
+                if (before.Parent is { } parent && next.Fields.GetValueOrDefault(parent)?.Types.HasFlag(FieldTypes.Object) != true) continue;
+                var kind = next.Fields.TryGetValue(path, out var after) ? Compare(before, after)
+                    : next.Fields.Count < ResultProfile.FieldsMax ? Difference.Missing : null;
+                if (kind is not null) found.Add(new(Module, kind, path));
+            }
+        }
+
+        return found;
+    }
+
+    /// <summary>Returns false if a failure could have hidden the difference.</summary>
+    public bool CouldShow(Difference difference) => New.HasSucceeded && (difference.Kind == Difference.Failure || Current!.HasSucceeded);
+
+    private static string? Compare(FieldProfile before, FieldProfile after)
+    {
+        if (before.Types != 0 && after.Types != 0 && (before.Depth != after.Depth || (before.Types & after.Types) == 0)) return Difference.Type;
+        if (4 * after.Filled < before.Filled && after.Filled <= after.Blanks) return Difference.Blank;
+        if (before.Types != 0 && after.Types == 0) return Difference.Blank;
+        if (before.Magnitude == 0 || after.Magnitude == 0) return null;
+        return after.Magnitude >= Difference.Tenfold * before.Magnitude ? Difference.Larger
+            : before.Magnitude >= Difference.Tenfold * after.Magnitude ? Difference.Smaller : null;
+    }
+}

@@ -1,0 +1,172 @@
+using System.Numerics;
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
+
+namespace Analytics.Actors.Node.Hosting.Rehearsals;
+
+/// <summary>Calls two versions for the same stations, and finds the differences that are no chance.</summary>
+/// <remarks>
+/// Among a thousand stations, a flaky service or a random number always makes some results differ. A difference is therefore confirmed only if it recurs
+/// in many repetitions for one station, or if it is <see cref="Findings.IsEvident"/>.
+/// </remarks>
+/// <param name="changed">The modules that are no mere dependents.</param>
+internal sealed class Rehearsal(IRehearsedVersion current, IRehearsedVersion next, IReadOnlyCollection<string> changed, TimeProvider time)
+{
+    /// <summary>After this time, calls that still run are abandoned.</summary>
+    public static readonly TimeSpan Limit = TimeSpan.FromMinutes(4);
+
+    private const int ChunkMax = 256, ExamplesMax = 3, FailingExamplesMax = 50;
+
+    // If both versions fail at random, a failure of only the new one recurs with a probability of at most 1 in 4.
+    private const int Recurrences = 10, SlowRecurrences = 2, InconclusiveMax = 5;
+
+    private static readonly TimeSpan AddingTime = TimeSpan.FromMinutes(1), ChunkTime = TimeSpan.FromSeconds(2), SlowTime = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan YieldInterval = TimeSpan.FromMilliseconds(50);
+
+    private readonly OrderedDictionary<string, ModuleComparison> modules = new(
+        next.Modules.Select(name => KeyValuePair.Create(name, new ModuleComparison(name, changed.Contains(name), current.Modules.Contains(name)))));
+
+    private readonly Dictionary<Difference, Evidence> differences = [];
+    private TimeSpan timedOut;
+
+    /// <summary>How often each module is called for a station.</summary>
+    public int Rounds { get; init; } = 2;
+
+    /// <summary>Returns true while live calls wait for a worker.</summary>
+    public Func<bool> MustYield { get; init; } = () => false;
+
+    /// <summary>The number of stations whose calls have ended.</summary>
+    public int Stations { get; private set; }
+
+    /// <param name="read">Reads a part of the stations.</param>
+    public async Task<RehearsalReport> RunAsync(
+        IReadOnlyList<string> stations, Func<IEnumerable<string>, CancellationToken, Task<List<StoredStation>>> read, CancellationToken cancellation)
+    {
+        using var limit = new CancellationTokenSource(Limit, time);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation, limit.Token);
+        List<string> warnings = [];
+        try
+        {
+            var begunAt = time.GetTimestamp();
+            for (var (first, size) = (0, 1); first < stations.Count && time.GetElapsedTime(begunAt) < AddingTime && timedOut < SlowTime;)
+            {
+                await YieldAsync(stop.Token).ConfigureAwait(false);
+                var chunkAt = time.GetTimestamp();
+                await CompareAsync(await read(stations.Skip(first).Take(size), stop.Token).ConfigureAwait(false), stop.Token).ConfigureAwait(false);
+                first += size;
+                // Large chunks fill vectorized groups and overlap the retry delays. Small chunks keep a slow model within the time.
+                size = Math.Clamp(time.GetElapsedTime(chunkAt) < ChunkTime ? 2 * size : size / 2, 1, ChunkMax);
+            }
+
+            await ConfirmAsync(stop.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        {
+            warnings.Add($"The calls did not end within {Limit.TotalMinutes:0} minutes. If a module needs that long, set \"rehearse\": false for it.");
+        }
+
+        foreach (var (difference, evidence) in differences)
+        {
+            // A change of values that there was no time to repeat only asks for consent, so it counts.
+            var isConfirmed = IsConfirmed(difference) || (evidence.Repeated == 0 && difference.Kind != Difference.Failure);
+            modules[difference.Module].Differences.Add(
+                new(difference.Kind, difference.Field, evidence.Stations, evidence.ConfirmedBy ?? evidence.Examples[0].Id, isConfirmed));
+        }
+
+        return new RehearsalReport { Stations = Stations, Modules = [.. modules.Values], Warnings = warnings };
+    }
+
+    // The wait is limited, because the fix for a backlog must be deployable during that backlog.
+    private async Task YieldAsync(CancellationToken cancellation)
+    {
+        for (var waited = TimeSpan.Zero; waited < ChunkTime && MustYield(); waited += YieldInterval)
+            await Task.Delay(YieldInterval, time, cancellation).ConfigureAwait(false);
+    }
+
+    private async Task CompareAsync(List<StoredStation> chunk, CancellationToken cancellation)
+    {
+        // Each station that hangs delays the rest of its chunk by a timeout.
+        using var limit = new CancellationTokenSource(chunk.Count > 1 ? AddingTime : Timeout.InfiniteTimeSpan, time);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation, limit.Token);
+        var tasks = chunk.ConvertAll(async station =>
+        {
+            // Both versions run at the same time, so a busy machine or a short outage affects both.
+            var runs = await Task.WhenAll(current.RunAsync(station, Rounds, true, stop.Token), next.RunAsync(station, Rounds, true, stop.Token))
+                .ConfigureAwait(false);
+            return (station, PairsOf(runs[0], runs[1]));
+        });
+        await foreach (var task in Task.WhenEach(tasks).ConfigureAwait(false))
+        {
+            if (task.IsCanceled) continue;
+            var (station, pairs) = await task.ConfigureAwait(false);
+            Stations++;
+            foreach (var pair in pairs.Values) Add(station, pair);
+            if (timedOut >= SlowTime) await stop.CancelAsync().ConfigureAwait(false);
+        }
+
+        cancellation.ThrowIfCancellationRequested();
+    }
+
+    private void Add(StoredStation station, RunPair pair)
+    {
+        var module = modules[pair.Module];
+        module.Add(station.Id, pair);
+        if (pair is { IsNewFailure: true, New.Failure: { Kind: CallOutcomeKind.Timeout, DurationMs: var ms } }) timedOut += TimeSpan.FromMilliseconds(ms);
+        foreach (var difference in pair.FindDifferences().Where(found => found.Field.Length == 0 || module.Fields.ContainsKey(found.Field)))
+        {
+            if (!differences.TryGetValue(difference, out var evidence)) differences.Add(difference, evidence = new Evidence());
+            if (evidence.Stations++ < (difference.Kind == Difference.Failure ? FailingExamplesMax : ExamplesMax)) evidence.Examples.Add(station);
+        }
+    }
+
+    private bool IsConfirmed(Difference difference) =>
+        differences[difference].ConfirmedBy is not null || Findings.IsEvident(modules[difference.Module], difference.Kind, differences[difference].Stations);
+
+    private async Task ConfirmAsync(CancellationToken cancellation)
+    {
+        var begunAt = time.GetTimestamp();
+        var examples = differences.OrderByDescending(one => (one.Key.Kind == Difference.Failure, one.Value.Stations))
+            .SelectMany(one => one.Value.Examples, (one, station) => (Difference: one.Key, Station: station))
+            .GroupBy(example => example.Station, example => example.Difference);
+        foreach (var example in examples.TakeWhile(_ => time.GetElapsedTime(begunAt) < SlowTime))
+            await RepeatAsync(example.Key, [.. example.Where(difference => !IsConfirmed(difference))], cancellation).ConfigureAwait(false);
+    }
+
+    private async Task RepeatAsync(StoredStation station, List<Difference> open, CancellationToken cancellation)
+    {
+        var begunAt = time.GetTimestamp();
+        var recurred = open.ToDictionary(difference => difference, _ => 0);
+        for (var repetition = 1u; open.Count > 0; repetition++)
+        {
+            // A service with a rate limit rejects the second caller, so the order varies without a period.
+            var isSwapped = BitOperations.PopCount(repetition) % 2 == 1;
+            var first = await (isSwapped ? next : current).RunAsync(station, Rounds, false, cancellation).ConfigureAwait(false);
+            var second = await (isSwapped ? current : next).RunAsync(station, Rounds, false, cancellation).ConfigureAwait(false);
+            var pairs = isSwapped ? PairsOf(second, first) : PairsOf(first, second);
+            var found = pairs.Values.SelectMany(pair => pair.FindDifferences()).ToHashSet();
+            var isSlow = time.GetElapsedTime(begunAt) >= SlowTime;
+            open.RemoveAll(difference =>
+            {
+                differences[difference].Repeated++;
+                if (!found.Contains(difference))
+                    return isSlow || pairs[difference.Module].CouldShow(difference) || repetition - recurred[difference] > InconclusiveMax;
+                // Slow calls allow only a few repetitions. They suffice if nothing suggests that the module is flaky.
+                var isSteady = ++recurred[difference] == repetition && modules[difference.Module].Repaired == 0;
+                if (recurred[difference] < (isSlow && isSteady ? SlowRecurrences : Recurrences)) return false;
+                differences[difference].ConfirmedBy = station.Id;
+                return true;
+            });
+        }
+    }
+
+    private static Dictionary<string, RunPair> PairsOf(Dictionary<string, ModuleRun> before, Dictionary<string, ModuleRun> after) =>
+        after.ToDictionary(run => run.Key, run => new RunPair(run.Key, before.GetValueOrDefault(run.Key), run.Value));
+
+    private sealed class Evidence
+    {
+        public int Stations { get; set; }
+        public int Repeated { get; set; }
+        public List<StoredStation> Examples { get; } = [];
+        public string? ConfirmedBy { get; set; }
+    }
+}

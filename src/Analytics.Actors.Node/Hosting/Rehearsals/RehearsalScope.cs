@@ -1,0 +1,73 @@
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Node.Hosting.Deployments;
+
+namespace Analytics.Actors.Node.Hosting.Rehearsals;
+
+/// <summary>The modules that a rehearsal calls: the changed modules and their dependents, as far as the stored data allows.</summary>
+/// <param name="NotCompared">The reason for each module or batch handler that is left out.</param>
+internal sealed record RehearsalScope(IReadOnlyList<string> Modules, IReadOnlyList<string> NotCompared)
+{
+    /// <summary>Returns the modules whose code, declaration or input differs in the next pipeline.</summary>
+    /// <param name="isRunning">Returns true if the next version of a module or batch handler is the running one.</param>
+    public static List<string> FindChanged(PipelineConfiguration current, PipelineConfiguration next, Func<string, bool> isRunning)
+    {
+        var edits = PipelineEdits.Differences(current.Text, next.Text);
+        // A version does not cover libraries and undeclared files. If only such files have changed, any module may be affected.
+        var hasSameVersions = next.Callables.All(code => isRunning(code.Name));
+        return [.. next.Modules.Values.Where(module => module.Enabled && (!isRunning(module.Name) || edits.Exists(path => Affects(path, module))
+            || (hasSameVersions && module.Code is not null && current.Deployment.ArchiveOf(module.Name) != next.Deployment.ArchiveOf(module.Name))
+            // The first dependent of a module finds no stored result.
+            || (current.Plans.ReadersOf(module.OutputTopic).IsEmpty && !next.Plans.ReadersOf(module.OutputTopic).IsEmpty))).Select(module => module.Name)];
+    }
+
+    /// <summary>Returns these modules and all modules that read their results directly or indirectly, in dependency order.</summary>
+    public static List<ModuleConfiguration> WithDependents(PipelineConfiguration pipeline, IEnumerable<string> modules)
+    {
+        var enabled = pipeline.Modules.Values.Where(module => module.Enabled).ToList();
+        var found = enabled.IntersectBy(modules, module => module.Name).ToList();
+        for (var index = 0; index < found.Count; index++)
+            found.AddRange(enabled.FindAll(module => module.Topics.Contains(found[index].OutputTopic) && !found.Contains(module)));
+        return [.. pipeline.Plans.Of(found).Steps.Select(step => step.Module)];
+    }
+
+    /// <param name="stored">The pipeline that has filled the windows.</param>
+    public static RehearsalScope Of(PipelineConfiguration stored, PipelineConfiguration next, IEnumerable<string> changed)
+    {
+        var affected = WithDependents(next, changed);
+        List<string> called = [], notes = [];
+        foreach (var module in affected)
+        {
+            var obstacle = module.IsRehearsed ? module.Topics.Select(topic => ObstacleIn(next.Topics[topic], module)).FirstOrDefault(text => text is not null)
+                : "has \"rehearse\": false";
+            if (obstacle is null) called.Add(module.Name);
+            else notes.Add($"{module.Name} {obstacle}.");
+        }
+
+        return new RehearsalScope(called, notes);
+
+        string? ObstacleIn(TopicConfiguration topic, ModuleConfiguration reader) =>
+            topic.OutputOf is { } writer && affected.Exists(module => module.Name == writer)
+                ? !next.IsLocalOutput(topic.Name) ? $"receives the results of {writer} through Kafka"
+                : writer == reader.Name || called.Contains(writer) ? null : $"depends on {writer}, which is not called"
+            : !stored.Topics.TryGetValue(topic.Name, out var before) ? $"reads the new topic {topic.Name}, which has no data yet"
+            : Supplies(before, topic) ? null : $"reads topic {topic.Name}, whose stored windows lack the data of the new declaration";
+    }
+
+    private static bool Affects(string[] path, ModuleConfiguration module) => path switch
+    {
+        ["modules", _, "batch" or "history" or "maxPause", ..] => false,
+        ["modules", var name, ..] => name == module.Name,
+        ["topics", var topic, ..] => module.Topics.Contains(topic),
+        _ => path is ["codeTables" or "timeZone" or "stationTimeZone", ..],
+    };
+
+    // A window keeps only what its declaration has selected, so correct code for another selection could fail with it.
+    private static bool Supplies(TopicConfiguration before, TopicConfiguration after) =>
+        LayoutOf(before) == LayoutOf(after) && (before.Fields.Count == 0 || after.Fields.Count > 0) && !SelectionsOf(after).Except(SelectionsOf(before)).Any();
+
+    private static string LayoutOf(TopicConfiguration topic) =>
+        $"{(topic.SourceName, topic.Transform, topic.View?.Name, topic.Mode, topic.Shape, topic.PeriodMs, topic.Align, topic.Grid?.Keys, topic.DeviceField)}";
+
+    private static IEnumerable<string> SelectionsOf(TopicConfiguration topic) =>
+        topic.Fields.Concat(topic.Grid?.KeyedSeries ?? []).Concat(topic.Grid?.RowSeries ?? []).Concat(topic.Aligned?.Series ?? []).Select(field => $"{field}");
+}

@@ -1,0 +1,172 @@
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Stations;
+using Analytics.Actors.Core.Windows;
+using Analytics.Actors.Node.Hosting.Calls;
+using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
+using Analytics.Actors.Node.Modules;
+using Analytics.Actors.Node.Workers;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Analytics.Actors.Node.Hosting.Rehearsals;
+
+/// <summary>Calls the modules of one pipeline version for a station.</summary>
+internal interface IRehearsedVersion
+{
+    /// <summary>The modules that are called, in dependency order.</summary>
+    IReadOnlyList<string> Modules { get; }
+
+    /// <param name="rounds">How often each module is called. A call gets the private state of the previous one.</param>
+    /// <param name="delaysRetries">False to retry a failed attempt at once.</param>
+    Task<Dictionary<string, ModuleRun>> RunAsync(StoredStation station, int rounds, bool delaysRetries, CancellationToken cancellation);
+}
+
+/// <summary>
+/// A private copy of the code of a pipeline version. Even the running version gets processes and instances of its own, so that a rehearsal changes no
+/// variable of live code, occupies no live worker, and appears in no log or statistic.
+/// </summary>
+internal sealed class RehearsedVersion : IRehearsedVersion, IAsyncDisposable
+{
+    private const long RetryDelayMaxMs = 1_000;
+
+    // Each of the two versions gets this fraction of a module's pool.
+    private const int PoolShare = 4;
+
+    private readonly NodeContext node;
+    private readonly PipelineConfiguration pipeline;
+    private readonly ModuleLoader loader;
+    private readonly ModulePool pool;
+    private readonly HashSet<RenewableModule> instances = [];
+    private readonly Dictionary<string, SemaphoreSlim> slots = new(StringComparer.Ordinal);
+    private Dictionary<string, IModule> code = [];
+
+    /// <param name="isRunning">True for the version that the node runs. The files in the node's folders may have changed since it was loaded.</param>
+    public RehearsedVersion(NodeContext node, PipelineConfiguration pipeline, bool isRunning)
+    {
+        this.node = node;
+        this.pipeline = pipeline;
+        loader = new ModuleLoader(node.Options.Code, LimitsOf, NullLogger.Instance, _ => { }, node.Dependencies.Time)
+        {
+            Archives = node.Archives,
+            SourcesOf = name => isRunning ? (node.Modules.All.GetValueOrDefault(name) as PythonModule)?.Workers.Code?.Sources : null,
+        };
+        pool = new ModulePool(code, node.Options.Pools, (_, _) => { });
+        node.Archives.Hold(this, pipeline.Deployment);
+    }
+
+    public IReadOnlyList<string> Modules { get; private set; } = [];
+
+    public IEnumerable<LibraryVersion> Libraries =>
+        from module in Modules
+        from library in (code.GetValueOrDefault(module) as PythonModule)?.Workers.Code?.Libraries ?? []
+        select new LibraryVersion(node.Options.NodeId, module, library.Key, library.Value);
+
+    /// <summary>Returns true if a module or batch handler has the version that the node runs.</summary>
+    public bool IsRunning(string name) =>
+        ModuleVersions.NewestOf(code.GetValueOrDefault(name)) == ModuleVersions.NewestOf(node.Modules.All.GetValueOrDefault(name));
+
+    /// <summary>Loads these modules, and stops the others. Returns the modules that cannot be loaded, each with the reason.</summary>
+    public async Task<List<(string Module, string Problem)>> LoadAsync(IEnumerable<string> names, bool withHandlers, CancellationToken cancellation)
+    {
+        var declared = pipeline.Modules.Values.IntersectBy(names, module => module.Name).Where(module => module.Enabled)
+            .ToDictionary(module => module.Name, module => withHandlers ? module : module with { Handler = null });
+        Modules = [.. pipeline.Plans.Of(declared.Values).Steps.Select(step => step.Module.Name).Where(declared.ContainsKey)];
+        await node.Archives.FetchAsync(pipeline.Deployment, cancellation).ConfigureAwait(false);
+        // The constructor of a C# module can block.
+        var loaded = await Task.Run(() => loader.Use(pipeline with { Modules = declared }), cancellation).ConfigureAwait(false);
+        instances.UnionWith(loaded.Values.OfType<RenewableModule>());
+        code = node.Modules.InstalledFor(pipeline);
+        List<(string, string)> problems = [];
+        foreach (var (name, module) in loaded)
+        {
+            code[name] = module;
+            if (await LocalModules.LoadFailureAsync(module, cancellation).ConfigureAwait(false) is { } problem) problems.Add((name, problem));
+        }
+
+        foreach (var module in declared.Values)
+        {
+            var (processes, threads, _) = LimitsOf(module.Pool);
+            slots.TryAdd(module.Name, new SemaphoreSlim(processes * threads * Math.Clamp(module.MaxStations, 1, StoredStations.SampleMax)));
+            if (module is { SharesSettings: true, Handler: { } handler } && SharedSettings.Check(code[module.Name], code[handler.Name]) is { } unused)
+                problems.Add((module.Name, unused));
+        }
+
+        pool.Use(code);
+        return problems;
+    }
+
+    public async Task<Dictionary<string, ModuleRun>> RunAsync(StoredStation station, int rounds, bool delaysRetries, CancellationToken cancellation)
+    {
+        var modules = Modules.Select(name => pipeline.Modules[name]).ToList();
+        var nowMs = node.Dependencies.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var copy = new StationCopy(station, pipeline, modules.SelectMany(module => module.Topics).Distinct(), nowMs);
+        var runs = Modules.ToDictionary(name => name, _ => new ModuleRun());
+        for (var round = 0; round < rounds; round++)
+        {
+            foreach (var module in modules)
+            {
+                var outcome = runs[module.Name].Failure is null ? await CallAsync(module, copy, delaysRetries, cancellation).ConfigureAwait(false) : null;
+                runs[module.Name].Add(outcome);
+                copy.Apply(module, outcome);
+            }
+        }
+
+        return runs;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        pool.Dispose();
+        await loader.DisposeAsync().ConfigureAwait(false);
+        foreach (var instance in instances) instance.Close();
+        if (instances.Count > 0) ModuleAssembly.ReleaseTypes();
+        node.Archives.Hold(this, null);
+    }
+
+    private WorkerLimits LimitsOf(string name)
+    {
+        var live = node.Options.WorkersOf(name);
+        var processes = Math.Max(1, live.Processes / PoolShare);
+        var threads = Math.Clamp(live.Processes * live.Threads / PoolShare / processes, 1, live.Threads);
+        return live with { Processes = processes, Threads = threads, IsRehearsal = true };
+    }
+
+    // Returns null if the module is skipped.
+    private async Task<CallOutcome?> CallAsync(ModuleConfiguration module, StationCopy station, bool delaysRetries, CancellationToken cancellation)
+    {
+        ModuleInput? input;
+        try
+        {
+            input = station.InputOf(module);
+        }
+        catch (ShapeException failure)
+        {
+            return new CallOutcome(CallOutcomeKind.Error, default, failure.Message);
+        }
+
+        for (var attempt = 1; input is not null; attempt++)
+        {
+            var outcome = await AttemptAsync(new ModuleCall(default, module, input) { Order = CallOrder.Replay }, cancellation).ConfigureAwait(false);
+            if (!AttemptPolicy.IsRetried(module, attempt, outcome)) return outcome;
+            var delayMs = delaysRetries ? Math.Min(RetryDelayMaxMs, AttemptPolicy.RetryDelayMs(module, attempt, Random.Shared.NextDouble())) : 0;
+            await Task.Delay(TimeSpan.FromMilliseconds(delayMs), cancellation).ConfigureAwait(false);
+        }
+
+        return null;
+    }
+
+    private async Task<CallOutcome> AttemptAsync(ModuleCall call, CancellationToken cancellation)
+    {
+        await slots[call.Module.Name].WaitAsync(cancellation).ConfigureAwait(false);
+        try
+        {
+            var outcome = (await pool.RunAsync([call], cancellation).ConfigureAwait(false))[0];
+            return outcome.Json.Length <= node.Options.MaxRecordBytes ? outcome
+                : new CallOutcome(CallOutcomeKind.Error, default, $"the result is {outcome.Json.Length} bytes, which exceeds maxRecordBytes");
+        }
+        finally
+        {
+            slots[call.Module.Name].Release();
+        }
+    }
+}

@@ -1,0 +1,94 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Hosting.Rehearsals;
+using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
+using Analytics.Actors.Node.Http;
+using Analytics.Actors.Node.Http.Administration;
+using Analytics.Actors.Tool.Terminal;
+using static Analytics.Actors.Tool.Terminal.Tables;
+
+namespace Analytics.Actors.Tool.Cli.Administration.Deploying;
+
+/// <summary>The steps of <c>modules deploy</c> that change nothing: the rehearsal, and the decision whether to deploy.</summary>
+internal sealed class DeploymentReview
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
+
+    private readonly CliContext context;
+    private readonly ApiView view;
+    private readonly Option<bool> dryRun = new("--dry-run") { Description = "Only rehearse. The exit code says whether the deployment would be rejected." };
+    private readonly Option<bool> skip = new("--no-rehearsal") { Description = "Deploy without a rehearsal. The automatic rollback still applies." };
+    private readonly Option<bool> strict = new("--strict") { Description = "Reject suspicious differences and destructive changes without a question." };
+    private readonly Option<bool> accept = new("--accept-failures")
+    {
+        Description = "Deploy despite the new failures of the rehearsal. The same errors then cause no automatic rollback.",
+    };
+
+    public DeploymentReview(CliContext context, Command command, ApiView view)
+    {
+        this.context = context;
+        this.view = view;
+        foreach (var option in (Option[])[strict, dryRun, skip, accept]) command.Add(option);
+    }
+
+    public void CheckOptions(ParseResult parse)
+    {
+        if (parse.GetValue(skip) && Array.Find([dryRun, accept], parse.GetValue) is { } other)
+            throw new BadArgumentsException($"{other.Name} needs a rehearsal. Remove --no-rehearsal.");
+    }
+
+    /// <summary>Returns the plan with its rehearsal, or null after a failure, which has been reported.</summary>
+    /// <param name="state">The response of <see cref="DeploymentWatch.Route"/>.</param>
+    public async Task<JsonNode?> RehearseAsync(ParseResult parse, JsonNode state, JsonObject body, CancellationToken cancellation)
+    {
+        var error = parse.InvocationConfiguration.Error;
+        using var http = NodeClient.Connect(parse, NodeRehearsals.Limit + TimeSpan.FromMinutes(1));
+        if (state["nodes"]![0]!["rehearsals"] is null)
+        {
+            const string Earlier = "The node at this address runs release 0.8, which has no rehearsals.";
+            if (parse.GetValue(dryRun)) throw new BadArgumentsException($"--dry-run: {Earlier}");
+            return new JsonObject { ["rehearsal"] = parse.GetValue(skip) ? null : ApiJson.ToObject(new RehearsalReport { NotCompared = [Earlier] }) };
+        }
+
+        var path = parse.GetValue(skip) ? ConfigCommands.PlanOnly : "/api/v1/modules/rehearse";
+        var response = new NodeClient(http, error).PostAsync(path, body, cancellation);
+        var progress = new ProgressLine(error, context.IsRedrawn, context.Time);
+        // A node that has finished no longer reports its progress.
+        Dictionary<string, RehearsalProgress> nodes = [];
+        while (await Task.WhenAny(response, Task.Delay(PollInterval, context.Time, default)).ConfigureAwait(false) != response)
+        {
+            var current = await new NodeClient(http, TextWriter.Null).GetAsync(DeploymentWatch.Route, cancellation).ConfigureAwait(false);
+            foreach (var node in current?["nodes"]?.AsArray() ?? [])
+            {
+                if (ApiJson.ReadAll<RehearsalProgress>(node!["rehearsals"]?.AsArray()).Find(one => one.Archive == $"{body["archive"]}") is { } found)
+                    nodes[$"{node["node"]}"] = found;
+            }
+
+            progress.Report(() => nodes.Count == 0 ? "Rehearsing: loading the code."
+                : $"Rehearsing: {nodes.Values.Sum(one => one.Done)} of {nodes.Values.Sum(one => one.Planned)} stations.");
+        }
+
+        progress.Clear();
+        if (await response.ConfigureAwait(false) is { } plan) return plan;
+        await error.WriteLineAsync("Nothing was deployed. If a node has stopped, check in its log whether the new code was the cause.").ConfigureAwait(false);
+        return null;
+    }
+
+    /// <summary>Returns the last line and the exit code, or null if the deployment continues. It adds accepted failures to the request.</summary>
+    public async Task<(string Line, int ExitCode)?> DecideAsync(
+        ParseResult parse, JsonNode plan, RehearsalReport report, JsonObject body, bool isConfirmed, CancellationToken cancellation)
+    {
+        var advice = RehearsalText.DebugAdvice(report);
+        if (parse.GetValue(accept)) body["accepted"] = ApiJson.ToArray(report.Modules.SelectMany(module => module.Errors).Select(one => one.Id));
+        else if (report.HasFailures) return ($"Not deployed, because stations fail that succeed with the current version.{advice}", CommandRoot.BadArguments);
+
+        var isDestructive = (plan["changes"]?.AsArray() ?? []).Any(change => IsTrue(change!["destructive"]));
+        var concern = string.Join(" and ", new[] { report.IsSuspicious ? "suspicious differences" : null, isDestructive ? "destructive changes" : null }.OfType<string>());
+        if (concern.Length > 0 && parse.GetValue(strict)) return ($"Not deployed, because --strict rejects {concern}.{advice}", CommandRoot.BadArguments);
+        if (parse.GetValue(dryRun)) return ($"Nothing was changed (--dry-run).{advice}", CommandRoot.Done);
+        if (concern.Length > 0)
+            await view.AskOrWarnAsync(parse, isConfirmed, $"The deployment has {concern}, which --strict would reject.", cancellation).ConfigureAwait(false);
+        return null;
+    }
+}

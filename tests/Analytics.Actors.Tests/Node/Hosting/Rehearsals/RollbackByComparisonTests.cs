@@ -1,0 +1,55 @@
+using static Analytics.Actors.Tests.Node.Hosting.Rehearsals.ForecastProject;
+
+namespace Analytics.Actors.Tests.Node.Hosting.Rehearsals;
+
+[Trait("Tier", "Gate")]
+public sealed class RollbackByComparisonTests : IAsyncLifetime
+{
+    private readonly ForecastProject project = new();
+
+    public Task InitializeAsync() => project.StartAsync();
+
+    public async Task DisposeAsync() => await project.DisposeAsync();
+
+    [Theory]
+    [InlineData(NeedsCelsius, "forecast")]
+    [InlineData(Renames, "plan")]
+    public async Task Partial_failures_and_broken_dependents_are_rolled_back_and_the_event_restores_the_results(string line, string failing)
+    {
+        project.WriteForecast(line);
+        await project.DeployAsync(0, "--no-rehearsal");
+        await project.SendAsync();
+        await project.Node.Log.WaitFor("ModuleRolledBack");
+        await project.SwitchedAsync();
+        var notice = project.Node.Host.Pipeline.Deployment.Notices.ShouldHaveSingleItem().Text;
+        notice.ShouldStartWith($"Module forecast was rolled back to the code of version 2, because the code of version 3 makes {failing} fail");
+    }
+
+    [Fact]
+    public async Task A_record_that_fails_with_both_versions_rolls_nothing_back()
+    {
+        project.WriteForecast("result['model'] = 2");
+        await project.DeployAsync(0, "--strict");
+        await project.SendAsync(load: "\"text\"");
+        await project.Node.WaitUntilAsync("two comparisons", () => Task.FromResult(project.Node.Host.Running!.Admin.Deployments.Rollback.Comparisons >= 2));
+        (await project.VersionAsync()).ShouldBe(3);
+    }
+
+    [Fact]
+    public async Task Accepted_failures_do_not_count_but_other_errors_do()
+    {
+        project.WriteForecast($"{NeedsCelsius}; assert data['load'] < 99 or station_id != 'S3'");
+        (await project.DeployAsync(0, "--accept-failures", "--strict")).ShouldContain("NEW FAILURE");
+        await project.SendAsync();
+        await project.UploadsAsync("plan", 2);
+        await project.Node.WaitUntilAsync("a review", async () =>
+            (await project.Node.Host.Context.Dependencies.Store.ReadTrialsAsync(default)).Exists(trial => trial is { Version: 3, HasWorked: true }));
+        project.Node.Host.Running!.Admin.Deployments.Rollback.IsComparing.ShouldBeFalse();
+
+        // The next record replaces the input that has failed.
+        await project.SendAsync(load: "99");
+        await project.SendAsync();
+        await project.Node.Log.WaitFor("ModuleRolledBack");
+        project.Node.Log.Of("ModuleRolledBack").ShouldHaveSingleItem().ShouldContain("S3: AssertionError");
+    }
+}
