@@ -65,6 +65,7 @@ internal static class NodeApi
         new MemberRoutes(node, peers).Map(routes);
         ConfigurationApi.Map(routes, node, node, peers);
         new ModuleRoutes(node, peers).Map(routes);
+        new CodeDownloadApi(node).Map(routes);
         new DeploymentApi(node, peers).Map(routes, cluster);
     }
 

@@ -258,7 +258,7 @@ internal sealed class ModuleLoader(
     private async Task<IModule> CreateAsync(
         ModuleConfiguration module, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> tables, Action<string> onWarning)
     {
-        if (module.Code!.DeployedFolder is { } deployed) Archives!.Require(deployed);
+        if (module.Code!.DeployedFolder is { } deployed) Archives?.Require(deployed);
         var (folder, file) = CodeFinder.FindFile(module.Code, code);
         var files = CodeFinder.FindDataFiles(module, file, code);
         var settings = CodeFinder.FillIn(module.Settings, code);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Tool.Offline;
@@ -21,7 +22,7 @@ internal static class Recomputation
         foreach (var enabled in request.Pipeline.Callables)
             await RequireCodeAsync(enabled.Name, modules.ByName.GetValueOrDefault(enabled.Name), code, cancellation).ConfigureAwait(false);
 
-        foreach (var name in request.Pipeline.Modules.Keys) WarnOfOtherCode(request, name, modules, error);
+        foreach (var enabled in request.Pipeline.Callables) CheckVersion(request, enabled, modules, error);
         var (stateful, _) = await modules.FindStateUseAsync(cancellation).ConfigureAwait(false);
         RecomputeObserver? run = null;
         await PastCalls.WithStateAsync(stateful, async () =>
@@ -40,13 +41,16 @@ internal static class Recomputation
         return run!;
     }
 
-    public static void WarnOfOtherCode(RecomputeRequest request, string name, LocalModules modules, TextWriter error)
+    public static void CheckVersion(RecomputeRequest request, ModuleConfiguration module, LocalModules modules, TextWriter error)
     {
-        if (ModuleVersions.NewestOf(modules.ByName.GetValueOrDefault(name)) is { } local && request.DeployedVersions.GetValueOrDefault(name, local) != local)
-        {
-            error.WriteLine($"Warning: The local code of {name} has version {local}, but the cluster runs the deployed version "
-                + $"{request.DeployedVersions[name]}. This command uses the local code.");
-        }
+        // Downloaded code is right even if a node has not switched to it yet.
+        if (module.Code?.DeployedFolder is not null || ModuleVersions.NewestOf(modules.ByName.GetValueOrDefault(module.Name)) is not { } local
+            || request.DeployedVersions.GetValueOrDefault(module.Name, local) == local)
+            return;
+        var (own, running) = ($"The local code of {module.Name} has version {local}", request.DeployedVersions[module.Name]);
+        if (request.NeedsDeployedCode)
+            throw new BadArgumentsException($"--deployed: {own}, but the nodes run version {running} from their own files. Copy those files, or run the command on a node.");
+        error.WriteLine($"Warning: {own}, but the cluster runs the deployed version {running}. This command uses the local code, unless you add --deployed.");
     }
 
     // Without this check, a dependency without code would yield plausible results from incomplete inputs.

@@ -29,7 +29,7 @@ internal sealed class RecomputeHandler(ModuleConfiguration handler, LocalModules
         try
         {
             await Recomputation.RequireCodeAsync(handler.Name, modules.ByName.GetValueOrDefault(handler.Name), target.Code, cancellation).ConfigureAwait(false);
-            Recomputation.WarnOfOtherCode(request, handler.Name, modules, error);
+            Recomputation.CheckVersion(request, handler, modules, error);
             return new RecomputeHandler(handler, modules);
         }
         catch

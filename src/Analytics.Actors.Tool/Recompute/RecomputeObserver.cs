@@ -15,8 +15,11 @@ internal sealed record RecomputeRequest(
 {
     public ModuleConfiguration Module => Pipeline.Modules[Name];
 
-    /// <summary>The versions of the modules in the cluster. Empty unless the cluster has deployed code.</summary>
+    /// <summary>The versions of the modules in the cluster. Empty if the local code need not match them.</summary>
     public IReadOnlyDictionary<string, string> DeployedVersions { get; init; } = new Dictionary<string, string>();
+
+    /// <summary>True if local code with another version is an error.</summary>
+    public bool NeedsDeployedCode { get; init; }
 
     /// <summary>The size above which an upload is divided.</summary>
     public int UploadBytesMax { get; init; } = int.MaxValue;

@@ -11,7 +11,7 @@ using static Analytics.Actors.Tool.Terminal.Tables;
 
 namespace Analytics.Actors.Tool.Cli.Administration;
 
-/// <summary>The <c>modules list, try, new, deploy, rollback, reload, skip</c> commands, for module authors and operators.</summary>
+/// <summary>The <c>modules</c> commands, for module authors and operators.</summary>
 internal sealed class ModuleCommands(CliContext context)
 {
     private const string Root = "/api/v1";
@@ -22,7 +22,8 @@ internal sealed class ModuleCommands(CliContext context)
     {
         var command = new Command("modules", "Create, try, deploy and manage analysis modules.")
         {
-            List(), new TryCommand(context).Command(), New(), DeployCommands.Deploy(context), DeployCommands.Rollback(context), Reload(), Skip(),
+            List(), new TryCommand(context).Command(), New(), DeployCommands.Deploy(context), DeployCommands.Rollback(context), CodeDownload.Command(context),
+            Reload(), Skip(),
         };
         HelpWithExamples.AddTo(command, """
             Examples:

@@ -130,6 +130,10 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
         return await SendAsync(() => http.PostAsync(path, content, cancellation), cancellation).ConfigureAwait(false);
     }
 
+    /// <summary>Copies a large response to a stream, and returns an empty object. The timeout applies only until the response begins.</summary>
+    public Task<JsonNode?> DownloadAsync(string path, Stream target, CancellationToken cancellation) =>
+        SendAsync(() => http.GetAsync(path, HttpCompletionOption.ResponseHeadersRead, cancellation), cancellation, target);
+
     /// <summary>Posts a large body. The node can refuse the request before the body is sent.</summary>
     /// <param name="ended">Runs before any failure is reported.</param>
     public Task<JsonNode?> UploadAsync(string path, HttpContent content, Action ended, CancellationToken cancellation) => SendAsync(
@@ -148,13 +152,19 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
         cancellation);
 
     /// <summary>Returns null if the node rejected the request or did not respond. The reason has then been written to standard error.</summary>
-    private async Task<JsonNode?> SendAsync(Func<Task<HttpResponseMessage>> request, CancellationToken cancellation)
+    private async Task<JsonNode?> SendAsync(Func<Task<HttpResponseMessage>> request, CancellationToken cancellation, Stream? target = null)
     {
         HttpStatusCode? status = null;
         try
         {
             using var response = await request().ConfigureAwait(false);
             (hasResponded, status) = (true, response.StatusCode);
+            if (target is not null && response.IsSuccessStatusCode)
+            {
+                await response.Content.CopyToAsync(target, cancellation).ConfigureAwait(false);
+                return new JsonObject();
+            }
+
             var text = await response.Content.ReadAsStringAsync(cancellation).ConfigureAwait(false);
             var body = JsonNode.Parse(text, documentOptions: Deep);
             // A command may send two requests for one view. The same warning is printed only once, until all nodes respond again.

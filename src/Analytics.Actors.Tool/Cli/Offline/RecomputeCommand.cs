@@ -4,6 +4,8 @@ using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Modules.Archives;
+using Analytics.Actors.Tool.Cli.Administration.Deploying;
 using Analytics.Actors.Tool.Cli.Topics;
 using Analytics.Actors.Tool.Offline;
 using Analytics.Actors.Tool.Recompute;
@@ -33,6 +35,10 @@ internal sealed class RecomputeCommand
     {
         Description = "With --publish, call the module's batch handler on this machine for each upload, and publish its payloads.",
     };
+    private readonly Option<bool> deployed = new("--deployed")
+    {
+        Description = "Run the code that the cluster runs, instead of the local files. This needs the right \"deploy\".",
+    };
     private readonly Option<bool> yes = ApiView.YesOption();
     private readonly CliContext context;
     private readonly KafkaTargetOptions kafka;
@@ -44,7 +50,7 @@ internal sealed class RecomputeCommand
         times.Since.Required = true;
         command = new Command("recompute", "Compute a module's past results again with the current code, each from the windows as they were then.")
         {
-            module, times.Since, times.Until, station, file, publish, withHandler, yes,
+            module, times.Since, times.Until, station, deployed, file, publish, withHandler, yes,
         };
         kafka = new KafkaTargetOptions(command);
     }
@@ -57,7 +63,7 @@ internal sealed class RecomputeCommand
             Examples:
               analytics recompute --module load_prediction --since 3d --out results.jsonl
               analytics recompute --module load_prediction --since 2025-11-04 \
-                --until 2025-11-05 --station 4403001 --publish
+                --until 2025-11-05 --station 4403001 --deployed --publish
 
             The command reads the source topics from Kafka and runs the code on this machine. It does not change the state of any node.
             Published uploads have their original batch_id, a higher revision and "recomputed": true. Dependent modules ignore them.
@@ -72,7 +78,9 @@ internal sealed class RecomputeCommand
         CheckDestination(parse);
         var output = parse.InvocationConfiguration.Output;
         var error = parse.InvocationConfiguration.Error;
-        using var target = await kafka.FindAsync(parse, "analytics-recompute", cancellation).ConfigureAwait(false);
+        using var found = await kafka.FindAsync(parse, "analytics-recompute", cancellation).ConfigureAwait(false);
+        using var downloaded = parse.GetValue(deployed) ? new PrivateFolder() : null;
+        var target = downloaded is null ? found : await CodeDownload.UseDeployedAsync(found, downloaded.Path, cancellation).ConfigureAwait(false);
         var nowMs = context.Time.GetUtcNow().ToUnixTimeMilliseconds();
         var range = times.Read(parse, target.Pipeline.TimeZone, nowMs);
         if (range.SinceMs > nowMs) throw new BadArgumentsException($"--since {parse.GetValue(times.Since)}: The time is in the future.");
@@ -82,7 +90,8 @@ internal sealed class RecomputeCommand
             Math.Min(range.UntilMs ?? long.MaxValue, nowMs + 1),
             parse.GetValue(station) is { } id ? StationIds.InCase(id, target.Pipeline.IdCase) : null)
         {
-            DeployedVersions = await DeployedVersionsAsync(target, cancellation).ConfigureAwait(false),
+            DeployedVersions = await DeployedVersionsAsync(target, parse.GetValue(deployed), cancellation).ConfigureAwait(false),
+            NeedsDeployedCode = parse.GetValue(deployed),
         };
         var hasHandler = target.Pipeline.Modules[request.Name].Handler is not null;
         if (parse.GetValue(withHandler) && !hasHandler) throw new BadArgumentsException($"--with-handler: Module {request.Name} has no batch handler.");
@@ -120,12 +129,13 @@ internal sealed class RecomputeCommand
     }
 
     // After a rollback, the local folder still has the rejected code.
-    private static async Task<Dictionary<string, string>> DeployedVersionsAsync(KafkaTarget target, CancellationToken cancellation)
+    private static async Task<Dictionary<string, string>> DeployedVersionsAsync(KafkaTarget target, bool isRequired, CancellationToken cancellation)
     {
-        if (target.Node is not { } node
-            || (long?)(await KafkaTargetOptions.AskAsync(node, "deployment", cancellation).ConfigureAwait(false))?["deployed_version"] is not > 0)
+        if (target.Node is not { } node || (!isRequired
+            && (long?)(await KafkaTargetOptions.AskAsync(node, "deployment", cancellation).ConfigureAwait(false))?["deployed_version"] is not > 0))
             return [];
-        var modules = await KafkaTargetOptions.AskAsync(node, "modules", cancellation).ConfigureAwait(false) as JsonArray ?? [];
+        var modules = await KafkaTargetOptions.AskAsync(node, "modules", cancellation).ConfigureAwait(false) as JsonArray
+            ?? (isRequired ? throw new IOException($"Cannot get the module versions from the node at {node.BaseAddress}. Try again.") : []);
         return modules.SelectMany(line => new[] { (Name: $"{line!["module"]}", Line: line), (Name: $"{line["module"]}.handler", Line: line["handler"]) })
             .Where(code => code.Line?["versions"] is JsonObject { Count: > 0 })
             .ToDictionary(code => code.Name, code => code.Line!["versions"]!.AsObject().First().Key);

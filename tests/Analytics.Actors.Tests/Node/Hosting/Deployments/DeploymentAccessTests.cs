@@ -53,6 +53,8 @@ public sealed class DeploymentAccessTests : IAsyncLifetime
             archives.Add($"{(await cluster.StateAsync())["archive"]}");
         }
 
+        (await cluster.RunAsync("modules", "download", "--token", Steer)).Error.ShouldContain("requires the \"deploy\" right");
+        (await one.GetAsync($"/api/v1/modules/archives/{archives[0]}")).Status.ShouldBe(HttpStatusCode.Forbidden);
         File.Delete(cluster.PathOf("first"));
         var body = new JsonObject
         {

@@ -153,6 +153,21 @@ public sealed class DeploymentTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_downloaded_version_is_the_deployed_one_and_overwrites_nothing()
+    {
+        await cluster.BeginAsync();
+        var folder = cluster.PathOf("copy");
+        (await cluster.RunAsync("modules", "download", "1", "--out", folder)).Error.ShouldContain("Version 1 has no deployed code");
+        (await cluster.RunAsync("modules", "download", "9", "--out", folder)).Error.ShouldContain("version 9 was not found");
+        (await cluster.RunAsync("modules", "download", "--out", folder)).Output.ShouldBe($"Wrote version 2 to {folder}.\n");
+        (await cluster.RunAsync("modules", "download", "--out", folder)).Error.ShouldContain("neither a new nor an empty folder");
+        (await cluster.RunAsync("modules", "deploy", $"{folder}/pipeline.json")).Output.ShouldStartWith("No changes.");
+        new OpenApiValidator().Validate("get", "/api/v1/modules/code", 200, await cluster.Node.ReadAsync("/api/v1/modules/code")).ShouldBeEmpty();
+        cluster.Sql("UPDATE code_chunk SET bytes = x'00'");
+        (await cluster.RecomputeAsync("m", "--deployed", "--out", "-")).Error.ShouldContain("is damaged in the store");
+    }
+
+    [Fact]
     public async Task Shipped_modules_are_not_uploaded()
     {
         await (await cluster.StartAsync()).WaitReadyAsync();

@@ -30,6 +30,7 @@ public sealed class RehearsalCommandTests
             (await project.DeployAsync(2, "--strict")).ShouldMatch($"Rehearsed on 10 of 10 stations(?s:.*){expected}");
         }
 
+        (await project.Cluster.RunAsync("recompute", "--module", "plan", "--since", "1h", "--deployed", "--out", "-")).Error.ShouldContain("from their own files");
         project.WriteForecast("pass");
         project.Write("pipeline.json", Pipeline.Replace("\"factor\": 1", "\"factor\": 0"));
         var response = JsonNode.Parse(await project.DeployAsync(2, "--strict", "--json"))!.AsObject();

@@ -1,3 +1,4 @@
+using Analytics.Actors.Tests.Tool.Cli;
 using static Analytics.Actors.Tests.Node.Hosting.Rehearsals.ForecastProject;
 
 namespace Analytics.Actors.Tests.Node.Hosting.Rehearsals;
@@ -23,6 +24,22 @@ public sealed class RollbackByComparisonTests : IAsyncLifetime
         await project.SwitchedAsync();
         var notice = project.Node.Host.Pipeline.Deployment.Notices.ShouldHaveSingleItem().Text;
         notice.ShouldStartWith($"Module forecast was rolled back to the code of version 2, because the code of version 3 makes {failing} fail");
+
+        // The project's folder still has the bad code.
+        foreach (var command in notice.Split("run: ")[1].Split("; "))
+        {
+            var run = await project.Cluster.RunAsync([.. command.Split(' ')[1..], "--yes"]);
+            (run.Code, run.Error.Contains("Warning", StringComparison.Ordinal)).ShouldBe((0, false), run.Error);
+        }
+
+        foreach (var module in (string[])["forecast", "plan"])
+        {
+            var uploads = await project.UploadsAsync(module, 2);
+            $"{uploads.Single(upload => $"{upload["batch_id"]} {upload["recomputed"]}" == "LOAD:0:1 true")["stations"]}".ShouldBe($"{uploads[0]["stations"]}");
+        }
+
+        (await CommandRun.AtAsync(project.Node, "modules", "download", "--out", project.Cluster.PathOf("good"))).Output.ShouldContain("modules: forecast\n");
+        (await File.ReadAllTextAsync(project.Cluster.PathOf("good/modules/forecast.py"))).ShouldNotContain(line);
     }
 
     [Fact]
