@@ -480,7 +480,7 @@ internal sealed class NodeCore
     private void Execute(StationCommandIssued request, long nowMs, List<NodeEffect> effects)
     {
         if (ActiveShard(request.Shard, request.Epoch) is { } shard)
-            shard.Commands.OnRequest(new StationRequest(request.Number, request.Station, request.Command, request.By), nowMs);
+            shard.Commands.OnRequest(new StationRequest(request.Number, request.Station, request.Command, request.By, request.Module), nowMs);
         else effects.Add(new StationCommandEnded(request.Number, StationCommandOutcome.NotCarriedOut));
     }
 

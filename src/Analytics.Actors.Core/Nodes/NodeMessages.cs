@@ -121,7 +121,8 @@ internal sealed record TimePassed : NodeMessage;
 /// </summary>
 /// <param name="Number">Assigned by the host to identify the request.</param>
 /// <param name="By">The name of the operator.</param>
-internal sealed record StationCommandIssued(long Number, ShardId Shard, Epoch Epoch, string Station, StationCommand Command, string By) : NodeMessage;
+internal sealed record StationCommandIssued(long Number, ShardId Shard, Epoch Epoch, string Station, StationCommand Command, string By, string Module = "")
+    : NodeMessage;
 
 /// <summary>The brokers have reported the log end offsets of the source partitions.</summary>
 /// <param name="IsPeriodic">False for the response to <see cref="RequestLogEnds"/>. Idle timers use only the periodic reports.</param>

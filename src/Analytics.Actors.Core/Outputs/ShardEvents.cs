@@ -46,7 +46,7 @@ internal sealed record DeadLettered(ShardId Shard, DeadLetter DeadLetter) : Shar
 internal sealed record DeadLetterClosed(ShardId Shard, DeadLetterId Id, Checkpoints.DeadLetterState State, string By) : ShardEvent(Shard);
 
 /// <summary>An operator command for a station was executed.</summary>
-internal sealed record StationCommandExecuted(ShardId Shard, long Number, string Station, StationCommand Command, string By)
+internal sealed record StationCommandExecuted(ShardId Shard, long Number, string Station, StationCommand Command, string By, string Module = "")
     : ShardEvent(Shard);
 
 /// <summary>Stations were evicted from memory. The store holds their complete state.</summary>

@@ -9,6 +9,8 @@ internal enum StationCommand
     Resume = 2,
     /// <summary>Deletes the station's state. The next record re-creates the station.</summary>
     Forget = 3,
+    /// <summary>Deletes the private state of one module.</summary>
+    ResetState = 4,
 }
 
 /// <summary>The outcome of an operator command for a station.</summary>

@@ -121,16 +121,18 @@ internal sealed class StationCommandQueue(ShardStations stations, ShardOutputs o
         }
 
         stations.Residents.Use(station, nowMs);
-        station.Execute(request.Command, nowMs);
+        if (request.Command == StationCommand.ResetState) station.ResetState(request.Module, nowMs);
+        else station.Execute(request.Command, nowMs);
         if (request.Command == StationCommand.Forget) stations.Forget(station, keys ?? []);
         stations.Track(station);
         executed.Add((request, null));
         IsUnsaved = true;
-        outputs.Raise(new StationCommandExecuted(outputs.Shard, request.Number, request.Station, request.Command, request.By));
+        outputs.Raise(new StationCommandExecuted(outputs.Shard, request.Number, request.Station, request.Command, request.By, request.Module));
     }
 }
 
-/// <summary>An operator's request to pause, resume or forget a station.</summary>
+/// <summary>An operator's command for a station.</summary>
 /// <param name="Number">Identifies the request in <see cref="StationCommandEnded"/>.</param>
 /// <param name="By">The name of the operator.</param>
-internal readonly record struct StationRequest(long Number, string Station, StationCommand Command, string By);
+/// <param name="Module">The module of <see cref="StationCommand.ResetState"/>.</param>
+internal readonly record struct StationRequest(long Number, string Station, StationCommand Command, string By, string Module);

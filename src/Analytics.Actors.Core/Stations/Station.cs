@@ -275,6 +275,16 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
         if (command == StationCommand.Forget) DeleteState(reason, nowMs);
     }
 
+    /// <summary>Deletes the private state of a module. A running call is repeated, because its outcome would bring the state back.</summary>
+    public void ResetState(string module, long nowMs)
+    {
+        isDirty = true;
+        if (States is null || States.Of(module).IsEmpty) return;
+        States.Set(module, [], nowMs);
+        States.ReviewRetention(this, nowMs);
+        if (Calls.Queues.TryGetValue(module, out var queue)) queue.Running?.HasDeletedState = true;
+    }
+
     /// <summary>Resumes the pending calls and timers after the station has been loaded.</summary>
     public void Resume(long nowMs)
     {

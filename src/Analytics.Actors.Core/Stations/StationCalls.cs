@@ -184,6 +184,7 @@ internal struct StationCalls
         var outputs = station.Context.Outputs;
         var module = station.Context.Modules[trigger.Module];
         var queue = Of(module.Name);
+        if (trigger.HasDeletedState) (outcome, trigger.HasDeletedState) = (CallOutcome.Deferred, false);
         queue.Running = null;
         queue.IsStuck = !releases;
         queue.WaitUntilMs = nowMs + module.CallTimeoutMs + (outcome.Kind == CallOutcomeKind.Deferred ? DeferredWaitMs : 0);

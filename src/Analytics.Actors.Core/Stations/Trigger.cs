@@ -98,6 +98,9 @@ internal sealed class Trigger(long id, string module)
     /// <summary>True if the call was offered as a probe.</summary>
     public bool WasOffered { get; set; }
 
+    /// <summary>True if an operator has reset the private state that the running attempt has received.</summary>
+    public bool HasDeletedState { get; set; }
+
     /// <summary>The time at which the call starts without its missing topics, in ms; null if it does not wait for topics.</summary>
     public long? IncompleteDueMs { get; set; }
 

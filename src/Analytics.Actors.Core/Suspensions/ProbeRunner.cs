@@ -11,7 +11,7 @@ internal sealed class ProbeRunner(ISupervisorHost host)
 
     private readonly List<ModuleCall> delayed = [];
     private (ModuleCall Copy, ModuleCall Original)? running;
-    private (CallId Call, CallOutcome Outcome)? kept;
+    private (CallId Call, ReadOnlyMemory<byte> State, CallOutcome Outcome)? kept;
 
     // The successful call with the newest record. If it succeeds again, the failures of older or equal records are their own fault.
     private (ModuleCall Call, long TimeMs)? control;
@@ -26,7 +26,9 @@ internal sealed class ProbeRunner(ISupervisorHost host)
     }
 
     /// <summary>Returns the outcome of a call that has already succeeded as a probe. A throttled service might reject its repetition forever.</summary>
-    public CallOutcome? OutcomeOf(ModuleCall call) => kept?.Call == call.Id with { Attempt = 0 } ? kept?.Outcome : null;
+    public CallOutcome? OutcomeOf(ModuleCall call) =>
+        // An operator may have reset the private state since the probe began.
+        kept is var (id, state, outcome) && id == call.Id with { Attempt = 0 } && state.Span.SequenceEqual(call.Input.State.Span) ? outcome : null;
 
     /// <summary>Repeats the control call, unless it must wait for another call of its station.</summary>
     public void RunControl(IEnumerable<ModuleCall> others)
@@ -45,7 +47,7 @@ internal sealed class ProbeRunner(ISupervisorHost host)
     public ModuleCall? End(ModuleCall probe, in CallOutcome outcome)
     {
         if (running is not var (copy, original) || !ReferenceEquals(copy, probe)) return null;
-        if (outcome.IsSuccess) kept = (original.Id with { Attempt = 0 }, outcome);
+        if (outcome.IsSuccess) kept = (original.Id with { Attempt = 0 }, original.Input.State, outcome);
         Reset(keepsControl: outcome.IsSuccess || !ReferenceEquals(original, control?.Call));
         return original;
     }

@@ -64,7 +64,7 @@ internal static class NodeApi
         new StationRoutes(cluster, node, node, node, StationFinder.Of(node, peers), fleet).Map(routes);
         new MemberRoutes(node, peers).Map(routes);
         ConfigurationApi.Map(routes, node, node, peers);
-        new ModuleRoutes(node, peers).Map(routes);
+        new ModuleRoutes(node, node, peers).Map(routes);
         new CodeDownloadApi(node).Map(routes);
         new DeploymentApi(node, peers).Map(routes, cluster);
     }

@@ -54,7 +54,7 @@ internal sealed class CommandChecker(Cluster cluster)
             foreach (var happened in committed.Events)
             {
                 if (happened is EventApplied applied) gone.Remove(applied.Station);
-                if (happened is not StationCommandExecuted command) continue;
+                if (happened is not StationCommandExecuted { Command: not StationCommand.ResetState } command) continue;
                 if (command.Command == StationCommand.Pause) paused.Add(command.Station);
                 else paused.Remove(command.Station);
                 if (command.Command != StationCommand.Forget) continue;

@@ -65,7 +65,7 @@ internal sealed class EventTimeChecker(Cluster cluster)
                     var saw = End(committed, ended, span, report);
                     if (ended.Outcome == CallOutcomeKind.Result) results.Add($"{ended.Module} {ended.Station} {span.Start} {span.Revision} {saw}");
                     break;
-                case StationCommandExecuted command:
+                case StationCommandExecuted { Command: not StationCommand.ResetState } command:
                     ApplyCommand(command);
                     break;
             }

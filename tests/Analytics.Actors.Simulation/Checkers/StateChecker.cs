@@ -62,6 +62,7 @@ internal sealed class StateChecker(Cluster cluster)
                 Set((station, module), next == "{}" ? "" : next);
             }
 
+            if (happened is StationCommandExecuted { Command: StationCommand.ResetState } reset) Set((reset.Station, reset.Module), "");
             if (happened is not StationCommandExecuted { Command: StationCommand.Forget } forgotten) continue;
             foreach (var key in expected.Keys.Where(key => key.Station == forgotten.Station).ToList()) Set(key, "");
         }

@@ -170,7 +170,10 @@ internal sealed class Disturbances(Cluster cluster)
         var command = new Core.Nodes.StationCommandIssued(
             ++commandCount, shard, found.Epoch, station, (Core.Outputs.StationCommand)World.Random.Next(1, 4), "sim");
         World.Note($"{owner.Name} is told to {command.Command} {station}, order {command.Number}");
-        World.After(World.Between(0, 300), () => owner.Handle(command));
+        // The resets draw no random number, so every other fault of a seed stays the same.
+        var resets = cluster.Settings.Pipeline.Modules.Keys.Where(module => Workload.HasState(module) && command.Command == Core.Outputs.StationCommand.Resume)
+            .Select(module => command with { Number = ++commandCount, Command = Core.Outputs.StationCommand.ResetState, Module = module }).ToList();
+        World.After(World.Between(0, 300), () => resets.Append(command).ToList().ForEach(one => owner.Handle(one)));
     }
 
     private void SetClock()

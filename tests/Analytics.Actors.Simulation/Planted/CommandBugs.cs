@@ -18,8 +18,20 @@ internal static class CommandBugs
         InCheckpoint("forgotten-windows-stay", "commands-once: forget deletes all rows of a station",
             checkpoint => checkpoint with { Entities = checkpoint.Entities.Where(row => row.Kind != EntityKind.Window || row.State is not null).ToList() }),
         DoneTooEarly,
+        StateReturns,
         ExecutedAgain,
     ];
+
+    // The call that runs during a reset writes its state back.
+    private static PlantedBug StateReturns() => new("reset-state-returns", "commands-once: no call that has seen a deleted private state has an outcome")
+    {
+        OnMessage = (process, message) =>
+        {
+            if (message is CallReturned(var call, _, _) && process.Executors.Find(call.Shard) is { } shard && shard.Calls.TryFind(call.Trigger, out var trigger))
+                trigger.HasDeletedState = false;
+            return [message];
+        },
+    };
 
     // The operator receives the confirmation before the checkpoint has committed.
     private static PlantedBug DoneTooEarly()

@@ -1,28 +1,33 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting.Loop;
+using Analytics.Actors.Storage;
 
 namespace Analytics.Actors.Node.Hosting.Administration;
 
 /// <summary>The outcome of an operator's command to a station, with the reason. The reason is empty on success.</summary>
 internal readonly record struct StationReceipt(ShardId Shard, StationCommandOutcome Outcome, string Why);
 
-/// <summary>Pauses, resumes and forgets stations for operators. A command goes to the station's shard if this node owns that shard.</summary>
-internal sealed class StationService(NodeOptions options, ShardRouter shards, ICheckpointStore store, TimeProvider time)
+/// <summary>Executes the commands of operators for stations. A command goes to the station's shard if this node owns that shard.</summary>
+internal sealed class StationService(NodeOptions options, ShardRouter shards, CheckpointStore store, TimeProvider time)
 {
+    // Each command loads its station, and the commands of a chunk share their checkpoints.
+    private const int ResetChunk = 500;
+
     // A checkpoint may wait for an unavailable database. After this limit the command remains in effect, but the caller stops waiting.
     private static readonly TimeSpan CommitLimit = TimeSpan.FromSeconds(10);
 
-    public async Task<StationReceipt> ExecuteAsync(string station, StationCommand command, string by)
+    public async Task<StationReceipt> ExecuteAsync(string station, StationCommand command, string by, string module = "")
     {
         var shard = options.ShardOf(station);
         var epoch = await shards.AskActiveShard(shard, active => active?.Epoch).ConfigureAwait(false);
         if (epoch is not { } owned) return new StationReceipt(shard, StationCommandOutcome.NotCarriedOut, await ElsewhereAsync(shard).ConfigureAwait(false));
         try
         {
-            var outcome = await shards.SendCommandAsync(shard, owned, station, command, by).WaitAsync(CommitLimit, time).ConfigureAwait(false);
+            var outcome = await shards.SendCommandAsync(shard, owned, station, command, by, module).WaitAsync(CommitLimit, time).ConfigureAwait(false);
             return new StationReceipt(shard, outcome, outcome switch
             {
                 StationCommandOutcome.Done => "",
@@ -37,6 +42,32 @@ internal sealed class StationService(NodeOptions options, ShardRouter shards, IC
                 $"No checkpoint was committed within {CommitLimit.TotalSeconds:0} s. The command takes effect with the next checkpoint that the database "
                 + "accepts. Check the station later.");
         }
+    }
+
+    /// <summary>Deletes the private state of a module in the shards of this node.</summary>
+    /// <param name="station">Null for all stations.</param>
+    /// <returns>The number of stations, the shards that are done, and the reason for the first failure.</returns>
+    public async Task<(int Stations, List<int> Shards, string? Problem)> ResetStateAsync(string module, string? station, string by)
+    {
+        var (count, done) = (0, new List<int>());
+        // The store is read after the memory, so a station that is passivated in between is not missed.
+        var residents = await shards.SelectAsync(shard => (shard.Id, station is not null ? [station]
+            : shard.Stations.Values.Where(one => one.States?.Of(module).IsEmpty == false).Select(one => one.Id).ToList())).ConfigureAwait(false);
+        string[] suffixes = station is null ? [StationRows.WindowKey("", ModuleStateRows.RowName(module))] : [];
+        foreach (var (shard, ids) in residents.Where(own => station is null || own.Id == options.ShardOf(station)))
+        {
+            var keys = await store.ReadKeysAsync(shard, EntityKind.Window, suffixes, CancellationToken.None).ConfigureAwait(false);
+            foreach (var chunk in ids.Union(keys.Select(StationRows.StationOf)).Chunk(ResetChunk))
+            {
+                var receipts = await Task.WhenAll(chunk.Select(id => ExecuteAsync(id, StationCommand.ResetState, by, module))).ConfigureAwait(false);
+                count += receipts.Count(receipt => receipt.Outcome == StationCommandOutcome.Done);
+                if (Array.Find(receipts, receipt => receipt.Outcome != StationCommandOutcome.Done).Why is { } why) return (count, done, why);
+            }
+
+            done.Add(shard.Value);
+        }
+
+        return (count, done, null);
     }
 
     private async Task<string> ElsewhereAsync(ShardId shard)

@@ -179,7 +179,8 @@ internal sealed class NodeObserver : IDisposable
                     logger.DeadLetterClosed(closed.Id, closed.State, closed.By);
                     break;
                 case StationCommandExecuted executed:
-                    logger.StationCommandExecuted(executed.Station, executed.Command, executed.By);
+                    // One reset can cover all stations, and the audit log has its request.
+                    if (executed.Command != StationCommand.ResetState) logger.StationCommandExecuted(executed.Station, executed.Command, executed.By);
                     break;
                 case RecordMissing missing:
                     Metrics.RecordsMissing(missing.Source.Topic, 1);

@@ -91,13 +91,13 @@ internal sealed class ShardRouter
     /// <summary>
     /// Sends an operator's command to a station. The command is executed only if this node runs the shard in the given epoch.
     /// </summary>
-    public Task<StationCommandOutcome> SendCommandAsync(ShardId shard, Epoch epoch, string station, StationCommand command, string by)
+    public Task<StationCommandOutcome> SendCommandAsync(ShardId shard, Epoch epoch, string station, StationCommand command, string by, string module = "")
     {
         var number = Interlocked.Increment(ref lastCommand);
         var executor = placement.ExecutorOf(shard);
         var outcome = new TaskCompletionSource<StationCommandOutcome>(TaskCreationOptions.RunContinuationsAsynchronously);
         commands[number] = (executor, outcome);
-        if (!mailboxes[executor].Post(new StationCommandIssued(number, shard, epoch, station, command, by))) outcome.TrySetCanceled();
+        if (!mailboxes[executor].Post(new StationCommandIssued(number, shard, epoch, station, command, by, module))) outcome.TrySetCanceled();
         return outcome.Task;
     }
 

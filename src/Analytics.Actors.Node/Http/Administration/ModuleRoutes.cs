@@ -9,8 +9,8 @@ using Microsoft.AspNetCore.Routing;
 
 namespace Analytics.Actors.Node.Http.Administration;
 
-/// <summary>The routes that make every node reload a module's code, or give up its suspension.</summary>
-internal sealed class ModuleRoutes(IModuleAccess node, NodePeers peers)
+/// <summary>The routes that make every node reload a module's code, give up its suspension, or reset its private state.</summary>
+internal sealed class ModuleRoutes(IModuleAccess node, IAdminAccess admin, NodePeers peers)
 {
     private const string Root = "/api/v1/modules";
 
@@ -18,6 +18,23 @@ internal sealed class ModuleRoutes(IModuleAccess node, NodePeers peers)
     {
         routes.MapPost($"{Root}/reload", (HttpRequest request) => RunOnAllAsync(request, $"{Root}/reload", ReloadAsync)).Needs(Right.Admin);
         routes.MapPost($"{Root}/skip", (HttpRequest request) => RunOnAllAsync(request, $"{Root}/skip", SkipAsync)).Needs(Right.Admin);
+        routes.MapPost($"{Root}/reset-state", (HttpRequest request) => ConfigurationApi.Respond(() => ResetStateAsync(request))).Needs(Right.Admin);
+    }
+
+    private async Task<JsonObject> ResetStateAsync(HttpRequest request)
+    {
+        var given = await CommandBody.ReadAsync(request, "The request body must be JSON, and its station a string", body => body?["station"]?.GetValue<string>());
+        var station = given is null ? null : node.StationIdOf(given);
+        request.Body.Position = 0;
+        var response = await CollectAsync(request, $"{Root}/reset-state", new JsonObject { ["station"] = station }, async (module, by) =>
+        {
+            _ = NodeApi.ModuleOf(node, module, StatusCodes.Status404NotFound);
+            var (count, shards, problem) = await (admin.Admin ?? throw RequestRefusedException.NodeIsStarting()).Stations.ResetStateAsync(module, station, by);
+            return new JsonObject { ["node"] = node.Options.NodeId, ["problem"] = problem, ["stations"] = count, ["shards"] = ApiJson.ToArray(shards) };
+        });
+        var done = response["nodes"]!.AsArray().SelectMany(one => ApiJson.ReadAll<int>(one!["shards"]?.AsArray())).Distinct().Count();
+        response["complete"] = done == (station is null ? node.Options.Shards : 1);
+        return response;
     }
 
     private async Task<JsonObject> ReloadAsync(string module, string by)
@@ -40,22 +57,21 @@ internal sealed class ModuleRoutes(IModuleAccess node, NodePeers peers)
         return Task.FromResult(new JsonObject { ["node"] = node.Options.NodeId, ["problem"] = problem, ["was_suspended"] = suspended.Count > 0 });
     }
 
-    private async Task<IResult> RunOnAllAsync(HttpRequest request, string path, Func<string, string, Task<JsonObject>> runHere)
+    private async Task<IResult> RunOnAllAsync(HttpRequest request, string path, Func<string, string, Task<JsonObject>> runHere) =>
+        JsonResponses.Json(await CollectAsync(request, path, [], runHere));
+
+    /// <param name="body">Further fields of the request to the other nodes.</param>
+    private async Task<JsonObject> CollectAsync(HttpRequest request, string path, JsonObject body, Func<string, string, Task<JsonObject>> runHere)
     {
         var (module, by) = await CommandBody.ReadAsync(request, "module");
         List<JsonNode> done = [await runHere(module, by)];
         if (!ClusterRoutes.IsForNode(request))
         {
-            var body = new JsonObject { ["module"] = module, ["by"] = by };
+            (body["module"], body["by"]) = (module, by);
             done.AddRange(await Task.WhenAll(peers.Running.Select(other => RunOnAsync(other.Node, path, body))));
         }
 
-        return JsonResponses.Json(new JsonObject
-        {
-            ["module"] = module,
-            ["by"] = by,
-            ["nodes"] = new JsonArray([.. done]),
-        });
+        return new JsonObject { ["module"] = module, ["by"] = by, ["nodes"] = new JsonArray([.. done]) };
     }
 
     private async Task<JsonNode> RunOnAsync(string other, string path, JsonObject body) =>

@@ -44,7 +44,7 @@ internal sealed class StationRoutes(ClusterRoutes cluster, IShardAccess node, IA
         routes.MapGet($"{Root}/stations/{{id}}{History}", (HttpRequest request) => HistoryAsync(request, IdOf(request).TrimEnd('/')[..^History.Length]))
             .Needs(Right.Read);
         routes.MapGet($"{Root}/station{History}", (HttpRequest request) => HistoryAsync(request, request.Query["id"].ToString())).Needs(Right.Read);
-        foreach (var command in Enum.GetValues<StationCommand>())
+        foreach (var command in (StationCommand[])[StationCommand.Pause, StationCommand.Resume, StationCommand.Forget])
         {
             routes.MapPost($"{Root}/station/{StationApi.Name(command)}", async (HttpRequest request) =>
             {

@@ -23,7 +23,7 @@ internal sealed class ModuleCommands(CliContext context)
         var command = new Command("modules", "Create, try, deploy and manage analysis modules.")
         {
             List(), new TryCommand(context).Command(), New(), DeployCommands.Deploy(context), DeployCommands.Rollback(context), CodeDownload.Command(context),
-            Reload(), Skip(),
+            Reload(), Skip(), ResetStateCommand.Create(context),
         };
         HelpWithExamples.AddTo(command, """
             Examples:

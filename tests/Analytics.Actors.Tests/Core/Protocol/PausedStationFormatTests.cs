@@ -28,5 +28,5 @@ public class PausedStationFormatTests
 
     [Fact]
     public void Station_commands_keep_their_numbers() =>
-        string.Join(' ', Enum.GetValues<StationCommand>().Select(command => $"{command}={(int)command}")).ShouldBe("Pause=1 Resume=2 Forget=3");
+        string.Join(' ', Enum.GetValues<StationCommand>().Select(command => $"{command}={(int)command}")).ShouldBe("Pause=1 Resume=2 Forget=3 ResetState=4");
 }

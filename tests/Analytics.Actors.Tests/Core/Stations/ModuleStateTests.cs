@@ -35,6 +35,20 @@ public class ModuleStateTests
     }
 
     [Fact]
+    public void A_reset_repeats_the_running_call_with_an_empty_state_and_keeps_other_stations()
+    {
+        var node = new CoreNode(OneModule()).Hold("m");
+        node.Produce(Meters, Values(1, "S1", "S2"));
+        foreach (var station in (string[])["S1", "S2"]) node.Complete("m", station, With(Result("{}"), """{"n":1000}"""));
+        node.Produce(Meters, Values(2, "S1"));
+        node.Send(new StationCommandIssued(1, new ShardId(0), node.Shard.Epoch, "S1", StationCommand.ResetState, "anna", "m"));
+        node.Complete("m", "S1", With(Result("{}"), """{"n":1001}"""));
+        StateOf(node.Calls[^1]).ShouldBe("");
+        node.Complete("m", "S1", With(Result("{}"), """{"n":1}"""));
+        (NextState(node), NextState(node, "S2")).ShouldBe(("""{"n":1}""", """{"n":1000}"""));
+    }
+
+    [Fact]
     public void A_queued_call_receives_the_state_of_the_call_before_it()
     {
         var node = new CoreNode(OneModule()).Hold("m");

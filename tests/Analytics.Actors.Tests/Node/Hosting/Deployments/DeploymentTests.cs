@@ -168,6 +168,29 @@ public sealed class DeploymentTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_reset_deletes_the_state_on_all_nodes_and_releases_the_calls_that_failed_with_it()
+    {
+        for (var count = 0; count < 2; count++) await cluster.StartAsync(options => options with { Limits = options.Limits with { Entities = 1 } });
+        await cluster.BeginAsync(0);
+        Task<Tool.Cli.CommandRun> ResetAsync(params string[] words) => cluster.RunAsync(["modules", "reset-state", .. words]);
+        long States() => (long)cluster.Sql("SELECT count(*) FROM entity WHERE CAST(key AS TEXT) LIKE '%#state:m'")!;
+        (await ResetAsync("m")).Error.ShouldContain("for all stations. Add --yes");
+        foreach (var wrong in (string[][])[["typo"], ["m", "--station", "S99"], ["m", "--station", ""]]) (await ResetAsync([.. wrong, "--yes"])).Code.ShouldNotBe(0);
+        ((await ResetAsync("other", "--yes")).Code, States()).ShouldBe((0, 8));
+        ((await ResetAsync("m", "--station", "S3", "--yes")).Code, States()).ShouldBe((0, 7));
+        ((await ResetAsync("m", "--yes")).Output, States()).ShouldBe(("Reset the private state of m for 7 stations.\n", 0));
+
+        await cluster.DeployAsync("bad", "state['n'] = 'text'; return {}");
+        await cluster.SendAsync();
+        await cluster.Node.WaitUntilAsync("the wrong states", () => Task.FromResult(States() == 8));
+        (await cluster.RunAsync("modules", "rollback")).Code.ShouldBe(0);
+        await cluster.SendAsync();
+        await cluster.Node.Log.WaitFor("ModuleSuspended");
+        (await ResetAsync("m", "--yes")).Code.ShouldBe(0);
+        await cluster.Node.WaitUntilAsync("the held calls", async () => (await cluster.OutputsAsync("m")).Count == 3 && States() == 8);
+    }
+
+    [Fact]
     public async Task Shipped_modules_are_not_uploaded()
     {
         await (await cluster.StartAsync()).WaitReadyAsync();

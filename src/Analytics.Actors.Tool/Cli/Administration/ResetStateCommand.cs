@@ -1,0 +1,47 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using Analytics.Actors.Tool.Reporting;
+using static Analytics.Actors.Tool.Terminal.Tables;
+
+namespace Analytics.Actors.Tool.Cli.Administration;
+
+/// <summary>The command <c>modules reset-state</c>.</summary>
+internal static class ResetStateCommand
+{
+    public static Command Create(CliContext context)
+    {
+        var name = new Argument<string>("NAME") { Description = "Module name, as listed by \"modules list\"." };
+        var station = new Option<string?>("--station") { Description = "Reset only this station. [default: all stations]", HelpName = "ID" };
+        var (by, yes) = (NodeClient.By("Operator name to record in the event log."), ApiView.YesOption());
+        var command = new Command("reset-state", "Delete the private state of a module. Windows and results are kept.") { name, station, by, yes };
+        var view = new ApiView(context, command, isWatched: false, TimeSpan.FromMinutes(10));
+        command.SetAction(async (parse, cancellation) =>
+        {
+            var (module, id) = (parse.GetValue(name), parse.GetValue(station));
+            var question = $"This permanently deletes the private state of module {module} for {(id is null ? "all stations" : $"station {id}")}.";
+            await view.ConfirmAsync(parse, parse.GetValue(yes), Visible(question), cancellation).ConfigureAwait(false);
+            var body = new JsonObject { ["module"] = module, ["station"] = id, ["by"] = parse.GetValue(by) };
+            return await view.ShowAsync(
+                parse, (node, stop) => node.PostAsync("/api/v1/modules/reset-state", body, stop), Describe, cancellation,
+                response => IsTrue(response["complete"]) ? CommandRoot.Done : CommandRoot.Failed).ConfigureAwait(false);
+        });
+        HelpWithExamples.AddTo(command, """
+            Examples:
+              analytics modules reset-state plan
+              analytics modules reset-state plan --station 4403001 --yes
+
+            Waiting calls receive an empty state, and running calls are repeated with it. The exit code is 1 if a state may be left.
+            """);
+        return command;
+    }
+
+    private static string Describe(JsonNode response)
+    {
+        var nodes = response["nodes"]!.AsArray();
+        var stations = ReportFormat.Count((long)nodes.Sum(node => Number(node!["stations"])), "station");
+        var done = $"Reset the private state of {response["module"]} for {stations}.";
+        if (IsTrue(response["complete"])) return done;
+        var problems = nodes.Where(node => node!["problem"] is not null).Select(node => Visible($"{node!["node"]}: {node["problem"]}"));
+        return $"{done} The reset is incomplete.\n{string.Join('\n', problems.DefaultIfEmpty("A shard has no owner. Repeat the command after the failover."))}";
+    }
+}
