@@ -287,13 +287,15 @@ internal sealed class Batch(PendingBatch opening, string module)
         RevisionDueMs = 0;
         if (results.Count == 0 && (Revision == 0 || failed.Count == 0)) return 0;
         Revision++;
+        var provenance = NextProvenance();
         var value = UploadWriter.Batch(
-            Key.BatchId, Key.Module, configuration.UploadFormat, results, ExpectedCount, failed, missing, Revision, NextProvenance(), nowMs,
+            Key.BatchId, Key.Module, configuration.UploadFormat, results, ExpectedCount, failed, missing, Revision, provenance, nowMs,
             IsReprocessed, isComplete: configuration.Handler is null ? null : HasAllOutcomes);
         if (Revision > 1) outputs.Raise(new BatchRevised(outputs.Shard, Key.Module, Key.BatchId, Revision, results.Count, failed.Count));
         // The call of a handler has no origin, so its number takes the place of the upload's sequence.
         (var sent, Revision) = configuration.Handler is null
-            ? new BatchUpload(configuration.OutputTopic, Key.BatchId, value, new BatchRevision(Revision, HasAllOutcomes), traces).Send(outputs, nowMs)
+            ? new BatchUpload(configuration.OutputTopic, Key.BatchId, value, new BatchRevision(Revision, HasAllOutcomes), UploadVersion.Of(provenance), traces)
+                .Send(outputs, nowMs)
             : (new Origin("", outputs.Shard, HandlerPartition, handlers.Add(configuration, this, value, traces, nowMs)), Revision);
         if (sent is { } origin && returned is not null) outputs.Return(configuration.OutputTopic, origin, returned, nowMs);
         traces = default;

@@ -41,7 +41,8 @@ internal sealed class RefusedOutputs(ShardOutputs outputs, BatchRegister batches
         var stored = JsonElement.Parse(deadLetter.Bytes.Span, UploadJson.Options);
         var revision = new BatchRevision(stored.GetProperty("revision").GetInt32(), stored.GetProperty("complete").GetBoolean());
         var payload = JsonMarshal.GetRawUtf8Value(stored.GetProperty("payload")).ToArray();
-        var upload = new BatchUpload(deadLetter.Source.Topic, stored.GetProperty("batch_id").GetString()!, payload, revision, default);
+        var version = UploadVersion.Read(deadLetter.Bytes);
+        var upload = new BatchUpload(deadLetter.Source.Topic, stored.GetProperty("batch_id").GetString()!, payload, revision, version, default);
         if (outputs.FindExcess(upload.Topic, upload.BatchId, payload.Length, upload.BatchId) is not { } excess) upload.SendWhole(outputs, nowMs);
         else outputs.Reject(deadLetter with { Reason = new(DeadLetter.PayloadRefused, $"The payload {excess}."), TimeMs = nowMs, ReplayOf = deadLetter.Id });
     }
@@ -49,8 +50,10 @@ internal sealed class RefusedOutputs(ShardOutputs outputs, BatchRegister batches
     private static byte[] Wrap(in BatchUpload upload)
     {
         using var json = new PooledBuffer();
-        return json.Add("{\"batch_id\":"u8).AddString(upload.BatchId).Add(",\"revision\":"u8).AddNumber(upload.Revision.Number)
-            .Add(upload.Revision.IsComplete ? ",\"complete\":true"u8 : ",\"complete\":false"u8).Add(",\"payload\":"u8).Add(upload.Value).Add("}"u8).ToArray();
+        json.Add("{\"batch_id\":"u8).AddString(upload.BatchId).Add(",\"revision\":"u8).AddNumber(upload.Revision.Number)
+            .Add(upload.Revision.IsComplete ? ",\"complete\":true"u8 : ",\"complete\":false"u8).Add(",\"version\":"u8).AddString(upload.Version.Module ?? "");
+        if (upload.Version.Pipeline is { } pipeline) json.Add(",\"pipeline_version\":"u8).AddNumber(pipeline);
+        return json.Add(",\"payload\":"u8).Add(upload.Value).Add("}"u8).ToArray();
     }
 
     private bool TryDivide(BatchUpload upload, TopicPartition destination, long nowMs)

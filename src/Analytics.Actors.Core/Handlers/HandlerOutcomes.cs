@@ -19,7 +19,8 @@ internal sealed class HandlerOutcomes(ShardOutputs outputs)
                 break;
             case { Kind: CallOutcomeKind.Result }:
                 Report(call, outcome.Kind, "", true);
-                outputs.Upload(module.OutputTopic, call.BatchId, outcome.Json.ToArray(), call.BatchId, nowMs, call.Trigger.Traces, call.ReadRevision());
+                var version = UploadVersion.Read(call.State.Upload.Memory);
+                outputs.Upload(module.OutputTopic, call.BatchId, outcome.Json.ToArray(), call.BatchId, version, nowMs, call.Trigger.Traces, call.ReadRevision());
                 break;
             case { Kind: CallOutcomeKind.Nothing, Reason: CallOutcome.NoCode }:
                 Fail(call, CallOutcomeKind.Error, CallOutcome.NoHandler, nowMs);

@@ -6,7 +6,7 @@ using Analytics.Actors.Core.Records;
 namespace Analytics.Actors.Core.Outputs;
 
 /// <summary>One revision of a batch on its way to the outbox. If it is too large for one record, it becomes several revisions.</summary>
-internal readonly record struct BatchUpload(string Topic, string BatchId, byte[] Value, BatchRevision Revision, TraceParents Traces)
+internal readonly record struct BatchUpload(string Topic, string BatchId, byte[] Value, BatchRevision Revision, UploadVersion Version, TraceParents Traces)
 {
     /// <summary>Returns the bytes that a batch id adds to a record, where it is both the key and a header.</summary>
     public static int KeyBytesOf(string batchId) => 2 * Encoding.UTF8.GetByteCount(batchId);
@@ -18,7 +18,7 @@ internal readonly record struct BatchUpload(string Topic, string BatchId, byte[]
         if (headers[Header.Revision].FirstOrDefault() is not { } number) return null;
         var revision = new BatchRevision(int.Parse(number, CultureInfo.InvariantCulture), headers[Header.Complete].Contains("true"));
         var traces = TraceParents.Of(headers[Header.TraceParent].LastOrDefault());
-        return new BatchUpload(entry.Destination.Topic, headers[Header.Batch].First(), entry.Value, revision, traces);
+        return new BatchUpload(entry.Destination.Topic, headers[Header.Batch].First(), entry.Value, revision, UploadVersion.Of(headers), traces);
     }
 
     /// <summary>Returns the origin of the first record, and the number of the last revision.</summary>
@@ -31,7 +31,7 @@ internal readonly record struct BatchUpload(string Topic, string BatchId, byte[]
             : SendParts(UploadDivider.Read(Value)!, uncompressedMax, bytesMax, outputs, nowMs);
     }
 
-    public Origin? SendWhole(ShardOutputs outputs, long nowMs) => outputs.Upload(Topic, BatchId, Value, BatchId, nowMs, Traces, Revision);
+    public Origin? SendWhole(ShardOutputs outputs, long nowMs) => outputs.Upload(Topic, BatchId, Value, BatchId, Version, nowMs, Traces, Revision);
 
     /// <param name="partBytes">The size up to which a record is filled.</param>
     /// <param name="bytesMax">The size up to which a single result is still sent.</param>

@@ -17,6 +17,9 @@ internal static class Header
     /// <summary>Whether every station of the upload's batch has had its outcome: <c>true</c> or <c>false</c>.</summary>
     public const string Complete = "aa-complete";
 
+    /// <summary>See <see cref="UploadVersion"/>. The values are empty if they are unknown.</summary>
+    public const string Version = "aa-version", PipelineVersion = "aa-pipeline-version";
+
     /// <summary>With the value <c>true</c>, marks history: the record updates windows and calls no module.</summary>
     public const string Warm = "aa-warm";
 

@@ -120,8 +120,8 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     /// <param name="revision">Null for a single result.</param>
     /// <param name="resultId">Set for a recomputed single result.</param>
     public Origin? Upload(
-        string topic, string key, byte[] value, string batchId, long nowMs, TraceParents traces = default, BatchRevision? revision = null,
-        string? resultId = null)
+        string topic, string key, byte[] value, string batchId, UploadVersion version, long nowMs, TraceParents traces = default,
+        BatchRevision? revision = null, string? resultId = null)
     {
         if (FindExcess(topic, key, value.Length, batchId) is { } excess)
         {
@@ -130,7 +130,7 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
             return null;
         }
 
-        var origin = Add(topic, key, value, batchId, nowMs, traces, revision, resultId);
+        var origin = Add(topic, key, value, batchId, nowMs, traces, version, revision, resultId);
         Raise(new Uploaded(shard, topic, key, value, revision));
         return origin;
     }
@@ -277,16 +277,18 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     }
 
     private Origin Add(
-        string topic, string key, byte[] value, string batchId, long nowMs, TraceParents traces, BatchRevision? revision = null, string? resultId = null)
+        string topic, string key, byte[] value, string batchId, long nowMs, TraceParents traces, UploadVersion? version = null,
+        BatchRevision? revision = null, string? resultId = null)
     {
         var keyBytes = System.Text.Encoding.UTF8.GetBytes(key);
         var destination = new TopicPartition(topic, Murmur2.Partition(keyBytes, settings.PartitionsOf(topic)));
         var origin = new Origin(settings.StoreId, shard, destination.Partition, Outbox.NextSequence(destination));
         var written = KeyValuePair.Create(Header.Origin, origin.ToString());
-        KeyValuePair<string, string>[] headers = revision switch
+        KeyValuePair<string, string>[] headers = (version, revision) switch
         {
-            { } upload => [written, new(Header.Batch, batchId), upload.RevisionHeader, upload.CompleteHeader],
-            _ when batchId.Length > 0 => [written, new(Header.Batch, batchId)],
+            ({ } code, { } upload) => [written, new(Header.Batch, batchId), upload.RevisionHeader, upload.CompleteHeader, code.ModuleHeader, code.PipelineHeader],
+            ({ } code, _) when batchId.Length > 0 => [written, new(Header.Batch, batchId), code.ModuleHeader, code.PipelineHeader],
+            ({ } code, _) => [written, code.ModuleHeader, code.PipelineHeader],
             _ => [written],
         };
         if (resultId is not null || revision is { IsRecomputed: true }) headers = [.. headers, new(Header.Recomputed, "true")];

@@ -67,7 +67,9 @@ internal sealed class ReplayUploads(ModuleConfiguration module, ShardOutputs out
         var provenance = ProvenanceOf([call], deadLetter.RecordTimestampMs);
         var value = UploadWriter.Single(deadLetter.Station, module.Name, call.Outcome.Json, call.Span, provenance, call.TimeMs, revision);
         var id = deadLetter.Id!.Value;
-        outputs.Upload(module.OutputTopic, deadLetter.Station, value, deadLetter.Call!.Batch, nowMs, resultId: $"replay.{id.Shard}.{id.Number}");
+        outputs.Upload(
+            module.OutputTopic, deadLetter.Station, value, deadLetter.Call!.Batch, UploadVersion.Of(provenance), nowMs,
+            resultId: $"replay.{id.Shard}.{id.Number}");
     }
 
     private void UploadBatch(string batchId, long recordMs, IEnumerable<ReplayedCall> calls)
@@ -89,7 +91,7 @@ internal sealed class ReplayUploads(ModuleConfiguration module, ShardOutputs out
         var value = UploadWriter.Batch(
             batchId, module.Name, module.UploadFormat, results, count, failed, default, revision.Number, ProvenanceOf(succeeded, recordMs),
             succeeded.Max(call => call.TimeMs), isComplete: module.Handler is null ? null : false);
-        if (module.Handler is null) new BatchUpload(module.OutputTopic, batchId, value, revision, default).Send(outputs, nowMs);
+        if (module.Handler is null) new BatchUpload(module.OutputTopic, batchId, value, revision, UploadVersion.Read(value), default).Send(outputs, nowMs);
         else handlers.Add(module.OutputTopic, value, null, nowMs);
     }
 

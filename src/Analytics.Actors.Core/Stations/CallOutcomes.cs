@@ -24,7 +24,7 @@ internal static class CallOutcomes
                 var alone = isAlone ? station.Context.Outputs.Upload(
                     module.OutputTopic, station.Id,
                     UploadWriter.Single(station.Id, module.Name, outcome.Json, trigger.Span, provenance, nowMs),
-                    trigger.Span is { } span ? $"{module.Name}:{span.Start}" : "", nowMs, trigger.Traces) : null;
+                    trigger.Span is { } span ? $"{module.Name}:{span.Start}" : "", UploadVersion.Of(provenance), nowMs, trigger.Traces) : null;
                 Report(station, trigger, Outcome.Result, outcome.Json, "", nowMs, outcome.DurationUs, outcome.Version, startMs);
                 return alone;
             case CallOutcomeKind.Nothing:

@@ -124,10 +124,12 @@ internal sealed class RecomputePublisher(KafkaTarget target, RecomputeRequest re
 
                 var partition = Murmur2.Partition(key, partitions);
                 var origin = new Origin(writer, new ShardId(0), partition, ++sequences[partition]);
+                var version = UploadVersion.Read(spooled.Json);
                 RecordHeader[] headers =
                 [
                     new(Header.Origin, Encoding.UTF8.GetBytes(origin.ToString())), new(Header.Recomputed, "true"u8.ToArray()),
                     new(upload.BatchHeader is null ? Header.ResultId : Header.Batch, Encoding.UTF8.GetBytes(spooled.Id)),
+                    ToHeader(version.ModuleHeader), ToHeader(version.PipelineHeader),
                 ];
                 if (upload.BatchId is not null)
                 {
