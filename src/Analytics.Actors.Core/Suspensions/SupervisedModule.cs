@@ -39,6 +39,8 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
 
     public CodeStatus Status => new(code.FirstRecordMs, code.Successes, code.Failures, calls.Repeated, calls.Failed);
 
+    public VersionCalls Attempts { get; } = new();
+
     public bool HasCalls => calls.Running.Count > 0;
 
     private bool IsUnproven => code is { IsReplacement: true, Successes: 0 };
@@ -76,11 +78,14 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
         var startedMs = nowMs - outcome.DurationMs;
         if (call.IsProbe && probes.End(call, outcome) is { } probed)
         {
+            Attempts.Add(outcome);
             if (outcome.IsSuccess) Succeeded(probed, startedMs, nowMs);
             else ProbeFailed(probed, outcome, nowMs);
         }
         else if (calls.Remove(call) is { } excuse)
         {
+            // A failure always has the version of the current code.
+            if (outcome.IsSuccess || excuse != Excuse.OldCode) Attempts.Add(outcome);
             if (outcome.IsSuccess && excuse == Excuse.None) Succeeded(call, startedMs, nowMs);
             if (outcome.IsSuccess || outcome.Kind == CallOutcomeKind.Deferred) host.Post(new CallReturned(call.Id, outcome, true));
             else if (excuse == Excuse.None) Failed(new Failure(call, outcome, releases, startedMs), nowMs);

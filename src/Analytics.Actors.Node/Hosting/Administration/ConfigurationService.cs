@@ -146,7 +146,10 @@ internal sealed class ConfigurationService(NodeContext node, NodeConnections con
         return nodes;
     }
 
+    /// <summary>Returns all versions without their texts, newest first.</summary>
+    public ValueTask<IReadOnlyList<ConfigurationVersion>> ListAsync(CancellationToken cancellation) => store.ListConfigurationsAsync(cancellation);
+
     public async Task<(ConfigurationVersion? Version, IReadOnlyList<ConfigurationVersion> History)> ShowAsync(long? number, CancellationToken cancellation) =>
         (await store.ReadConfigurationAsync(number, cancellation).ConfigureAwait(false),
-            await store.ListConfigurationsAsync(cancellation).ConfigureAwait(false));
+            await ListAsync(cancellation).ConfigureAwait(false));
 }

@@ -99,6 +99,11 @@ internal sealed class SupervisedPool : ISupervisorHost, IDisposable
         lock (gate) return supervisor[module].Status;
     }
 
+    public (long Count, long DurationUs) AttemptsOf(string module, string? version, CallOutcomeKind kind)
+    {
+        lock (gate) return supervisor[module].Attempts.Of(version, kind);
+    }
+
     /// <inheritdoc cref="SupervisedModule.IsBusyWith"/>
     public bool IsBusyWith(string module, long recordMs)
     {

@@ -18,12 +18,17 @@ namespace Analytics.Actors.Node.Http.Administration;
 /// <summary>The routes that show, plan and apply configuration versions. The configuration is cluster-wide, so any node can serve them.</summary>
 internal static class ConfigurationApi
 {
+    private const int DeploymentsListed = 50;
+
     private const string BodyFormat =
         """The request body must be {"text": PIPELINE, "by": USER, "comment": TEXT, "expected": VERSION (default: the current version)}""";
 
     public static void Map(IEndpointRouteBuilder routes, IAdminAccess admin, IModuleAccess node, NodePeers peers)
     {
         routes.MapGet("/api/v1/config", (HttpRequest request) => Respond(() => ShowAsync(Service(admin), request))).Needs(Right.Read);
+        routes.MapGet("/api/v1/deployments", async (CancellationToken cancellation) => JsonResponses.Json(new JsonArray(
+            [.. (await Service(admin).ListAsync(cancellation)).Where(version => version.CodeChange is { Length: > 0 }).Take(DeploymentsListed).Select(Line)])))
+            .Needs(Right.Read);
         routes.MapPost("/api/v1/config/plan", (HttpRequest request) => Respond(async () =>
         {
             var body = await ReadAsync(request);

@@ -62,7 +62,8 @@ const steps = run => run.flatMap((point, index) => index === 0 ? [point] : [[poi
 // series: { name, points: [[ms, value], ...], stacked, expected, stepped }; bands: { from, to, kind, name }, a strip below the courses.
 // range: [from, to] fixes the time axis, which is then drawn even without values.
 // high fixes the top of the value axis. isDaily marks each value, and omits the time of day. A series may name its CSS class in tone.
-export function timeChart({ name, unit = "", series, now = null, bands = [], low = 0, high = null, isDaily = false, wide = false, range = null, format = number }) {
+// marks: { at, label, text }, vertical lines for deployments.
+export function timeChart({ name, unit = "", series, now = null, bands = [], marks = [], low = 0, high = null, isDaily = false, wide = false, range = null, format = number }) {
   const drawn = series.map((one, index) => ({ ...one, name: labelOr(one.name, `Series ${index + 1}`) })).filter(one => one.points.some(point => point[1] != null));
   if (drawn.length === 0 && !range) return h("p", { class: "dim" }, `${name}: no data`);
   const base = new Map();
@@ -128,6 +129,14 @@ export function timeChart({ name, unit = "", series, now = null, bands = [], low
     reading.textContent = [placeText(at), ...drawn.map(line => [line.name, line.points.find(point => point[0] === at)?.[1]])
       .filter(([, value]) => value != null).map(([label, value]) => `${label}: ${format(value)}`), band?.name].filter(Boolean).join(" · ");
   };
+  const visibleMarks = marks.filter(mark => mark.at >= from && mark.at <= to);
+  const markLines = visibleMarks.map((mark, index) => {
+    // The marks are ordered newest first. Of those whose labels would overlap, the newest keeps its label.
+    const hasRoom = index === 0 || visibleMarks[index - 1].at - mark.at > (to - from) / 8;
+    const line = h("span", { class: "deployment", title: mark.text }, hasRoom && mark.label);
+    line.style.right = `${100 - x(mark.at) / 10}%`;
+    return line;
+  });
   const area = h("div", {
     class: "plot", tabindex: 0, role: "img",
     "aria-label": `${name}${unit && `, ${unit}`}: ${drawn.map(line => { const last = line.points.findLast(point => point[1] != null); return `${line.name}: ${format(last[1])} at ${placeText(last[0])}`; }).join("; ") || "no data"}. Use the arrow keys to read values.`,
@@ -143,8 +152,8 @@ export function timeChart({ name, unit = "", series, now = null, bands = [], low
       event.preventDefault();
       read((place_ ?? all.length - 1) + way);
     },
-  }, plot, cursor);
-  return h("figure", { class: wide ? "chart wide" : "chart", "data-drawn": JSON.stringify([name, series, now && Math.round(now / 60000), bands, range]) },
+  }, plot, markLines, cursor);
+  return h("figure", { class: wide ? "chart wide" : "chart", "data-drawn": JSON.stringify([name, series, now && Math.round(now / 60000), bands, range, visibleMarks]) },
     h("figcaption", null, h("b", null, name), unit && h("small", null, ` ${unit}`),
       drawn.length === 0 && h("small", null, " (no data)"),
       isCut && h("small", { class: "warn" }, ` Outliers up to ${format(highest)} exceed the scale.`),

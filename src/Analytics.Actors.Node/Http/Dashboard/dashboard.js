@@ -1,6 +1,7 @@
 // Which page an address names, and its refresh. An address says everything that a page shows: it can be sent to a colleague.
 import { access, get, h, link, show, TokenWanted } from "./parts.js";
 import { configuration } from "./configuration.js";
+import { refreshDeployments } from "./deployments.js";
 import { letters } from "./letters.js";
 import { module, modules } from "./modules.js";
 import { overview } from "./overview.js";
@@ -30,6 +31,7 @@ async function refresh() {
   const { name, rest, query } = place();
   const isNew = shown !== location.hash;
   const page = PAGES[name];
+  refreshDeployments();
   let again = true;
   // A page that only changes its order or its range keeps the scroll position.
   let view;

@@ -1,6 +1,7 @@
 // Shows a station's past results: forecasts against the measured values, and the latest results of the other modules that keep a history.
 import { card, count, get, h, moduleLink, show, table } from "./parts.js";
 import { timeChart } from "./chart.js";
+import { deploymentMarks } from "./deployments.js";
 import { timeOf } from "./courses.js";
 
 const MINUTE = 60000;
@@ -65,7 +66,7 @@ function comparison(module, page, offsetMs) {
     h("p", null, h("label", null, "Lead time ", h("select", { onchange: select }, Array.from({ length: forecast.horizon }, (_, index) =>
       h("option", { value: index + 1, selected: index + 1 === lead }, leadText((index + 1) * forecast.period_ms)))))),
     timeChart({
-      name: forecast.of, wide: true, now: Date.now() + offsetMs,
+      name: forecast.of, wide: true, now: Date.now() + offsetMs, marks: deploymentMarks(offsetMs),
       series: [{ name: "Measured", points: local(forecast.measured) }, { name: `Forecast ${leadText(lead * forecast.period_ms)} ahead`, points: local(points), expected: true }],
     }),
     points.every(([, value]) => value == null) && h("p", { class: "dim" }, "No stored forecast has a value for these periods at this lead time."),

@@ -1,5 +1,6 @@
 import { callTime, card, clock, count, get, h, link, moduleLink, number, plural, since, stationLink, steerButton, sum, table, took } from "./parts.js";
 import { sparkline } from "./chart.js";
+import { firstVersionAfter } from "./deployments.js";
 import { modulesTable } from "./overview.js";
 import { moduleScores } from "./scores.js";
 
@@ -17,7 +18,8 @@ export async function module([name]) {
   const raised = log.filter(line => line.event === "ModuleRaised" && line.message.startsWith(said)).slice(-3).reverse();
   const shown = all.find(one => one.module === name);
   const now = Date.now();
-  const ended = sum(Object.values(shown.calls), value => value);
+  const { calls, call_seconds: seconds } = shown.current ?? shown;
+  const ended = sum(Object.values(calls), value => value);
   const fact = (label, value) => value && [h("dt", null, label), h("dd", { class: "break" }, value)];
   return {
     title: name,
@@ -33,13 +35,14 @@ export async function module([name]) {
           `The waiting calls of module ${name} will run, and become dead letters if they fail. You can replay them after a fix.`,
           "api/v1/modules/skip", { module: name }, said => `Skipped on ${plural(said.nodes.filter(node => !node.problem).length, "node")}.`)),
       (shown.problems || []).length > 0 && h("section", { class: "card alarm" }, shown.problems.map(text => h("pre", { class: "bad" }, text))),
-      h("div", { class: "tiles" }, Object.entries(shown.calls).map(([outcome, value]) =>
+      h("div", { class: "tiles" }, Object.entries(calls).map(([outcome, value]) =>
         h("div", { class: "tile" }, h("span", { class: "quiet" }, OUTCOMES[outcome] ?? outcome), h("b", { class: value > 0 && ["error", "timeout"].includes(outcome) ? "bad" : "" }, count(value)))),
-        h("div", { class: "tile" }, h("span", { class: "quiet" }, "Mean duration"), h("b", null, ended === 0 ? "–" : callTime(shown.call_seconds / ended)))),
+        h("div", { class: "tile" }, h("span", { class: "quiet" }, "Mean duration"), h("b", null, ended === 0 ? "–" : callTime(seconds / ended)))),
       failed.length > 0 && card("Failed calls", "stations whose latest call ended with an error", table([["Station"], ["Completed"], ["Attempts", "n"], ["Error"]],
         failed.map(one => [stationLink(one.station), [since(one.time, now), "word"], count(one.attempt), h("pre", null, one.reason)]))),
       raised.length > 0 && card("Tracebacks", "most recent first", raised.map(line =>
-        h("details", { "data-key": line.number, open: line === raised[0] }, h("summary", null, `${clock(line.time)} on ${line.node}`), h("pre", null, line.message.slice(said.length))))),
+        h("details", { "data-key": line.number, open: line === raised[0] && !firstVersionAfter(line.time) }, h("summary", null, `${clock(line.time)} on ${line.node}`,
+          firstVersionAfter(line.time) && `, before version ${firstVersionAfter(line.time)} was deployed`), h("pre", null, line.message.slice(said.length))))),
       moduleScores(shown),
       card("Results", "the latest result per station", resultsTable(newest, now)),
       card("Slowest calls", "among the latest call of each station", table([["Station"], ["Duration", "n"], ["Completed"]], slowest.map(one => [stationLink(one.station), took(one), [since(one.time, now), "word"]]), "No recent calls.")),

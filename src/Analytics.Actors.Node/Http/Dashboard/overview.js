@@ -1,5 +1,6 @@
 import { alarm, callTime, card, clock, count, get, h, link, moduleLink, number, plural, sentence, since, span, stationLink, sum, table } from "./parts.js";
 import { timeChart } from "./chart.js";
+import { deploymentMarks } from "./deployments.js";
 import { browserZone } from "./zones.js";
 
 const STEP = 15;
@@ -18,7 +19,7 @@ export async function overview() {
       h("div", { class: "tiles" }, tiles(health, status, sources, history)),
       history.length === 0 && h("p", { class: "card dim" }, "No records were received in the last hour."),
       h("div", { class: "charts four" }, lastHour(history, now)),
-      card("Modules", "totals of the running nodes since their start", modulesTable(modules)),
+      card("Modules", "since the running nodes started; calls of the current versions", modulesTable(modules)),
       card("Sources", "records read by the running nodes, and consumer lag", sourcesTable(sources, counters.records_fetched, now)),
       card("Recent problems", null, table([["Time"], ["Kind"], ["Station"], ["Count", "n"], ["Message"]], alike(problems.problems).map(problem => [
         [clock(Date.parse(problem.time)), "word"], [problem.kind, "word"], problem.station ? stationLink(problem.station) : "", problem.times > 1 ? `× ${count(problem.times)}` : "", [browserZone.inMessage(problem.text), "break"]]), "The running nodes have had no problems.")),
@@ -80,24 +81,25 @@ function lastHour(steps, now) {
   const times = [];
   for (let at = begin; at + STEP * 1000 <= now; at += STEP * 1000) times.push(at);
   const course = (name, of) => ({ name, points: times.map(at => [at + zone, of(byTime.get(at) || {})]) });
+  const marks = deploymentMarks(zone).map(mark => ({ ...mark, at: Math.min(mark.at, range[1]) }));
   const rate = member => step => (step[member] || 0) / STEP;
   return [
-    timeChart({ name: "Records", unit: "per second", range, series: [course("Records", rate("records"))] }),
-    timeChart({ name: "Results", unit: "per second", range, series: [course("Results", rate("results"))] }),
-    timeChart({ name: "Call latency", unit: "from input to outcome", range, format: ms => span(ms / 1000), series: [
+    timeChart({ name: "Records", unit: "per second", range, marks, series: [course("Records", rate("records"))] }),
+    timeChart({ name: "Results", unit: "per second", range, marks, series: [course("Results", rate("results"))] }),
+    timeChart({ name: "Call latency", unit: "from input to outcome", range, marks, format: ms => span(ms / 1000), series: [
       course("Mean", step => step.answers ? step.waited_ms / step.answers : null), course("Maximum", step => step.answers ? step.longest_ms : null)] }),
-    timeChart({ name: "Errors", unit: "per 15 s", range, series: [course("Failed calls", step => step.errors || 0), course("Dead letters", step => step.dead_letters || 0)] }),
+    timeChart({ name: "Errors", unit: "per 15 s", range, marks, series: [course("Failed calls", step => step.errors || 0), course("Dead letters", step => step.dead_letters || 0)] }),
   ];
 }
 
 export function modulesTable(modules) {
   return table([["Module"], ["Results", "n"], ["No result", "n"], ["Errors", "n"], ["Timeouts", "n"], ["Mean duration", "n"], ["Queued calls", "n"], ["Open batches", "n"], ["Uploads", "n"]],
     modules.filter(module => module.enabled || sum(Object.values(module.calls), value => value) > 0).map(module => {
-      const calls = module.calls;
+      const { calls, call_seconds: seconds } = module.current ?? module;
       const ended = sum(Object.values(calls), value => value);
       return [[h("span", null, moduleLink(module.module), !module.installed && h("span", { class: "bad" }, " not installed"),
         (module.outages || []).map(outage => h("span", { class: "bad" }, ` ${outage.module === module.module ? "" : "handler "}${outage.state}`))), ""], count(calls.result), [count(calls.nothing), "dim"],
-        alarm(calls.error), alarm(calls.timeout), ended === 0 ? "–" : callTime(module.call_seconds / ended), count(module.calls_waiting), count(module.batches_open), count(module.uploads)];
+        alarm(calls.error), alarm(calls.timeout), ended === 0 ? "–" : callTime(seconds / ended), count(module.calls_waiting), count(module.batches_open), count(module.uploads)];
     }), "No modules are enabled.");
 }
 

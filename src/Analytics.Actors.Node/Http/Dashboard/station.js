@@ -1,6 +1,7 @@
 import { card, count, get, h, link, moduleLink, number, outcomeText, plural, since, span, steerButton, table, took, way } from "./parts.js";
 import { labelOr, timeChart } from "./chart.js";
 import { bandsOf, chartsOf, coursesOf, forecastOf, tariffOf, timeOf } from "./courses.js";
+import { deploymentMarks } from "./deployments.js";
 import { reliabilityPreview } from "./guns.js";
 import { stationHistory } from "./history.js";
 import { stationScores } from "./scores.js";
@@ -75,6 +76,7 @@ function resultsOf(shown) {
 
 function draw(shown, outputs, tariff, now) {
   const forecasts = new Map([...outputs].map(([name, result]) => [name, forecastOf(result)]).filter(([, course]) => course));
+  const marks = deploymentMarks(Math.round((now - Date.now()) / 900000) * 900000);
   const charts = [];
   const used = new Set();
   for (const [topic, window] of Object.entries(shown.windows).filter(([topic]) => !isOutput(shown, topic))) {
@@ -85,11 +87,11 @@ function draw(shown, outputs, tariff, now) {
       const all = [...series, ...continued.map(module => ({ ...forecasts.get(module.module), name: `Forecast (${module.module})` }))];
       const from = all[0].points[0][0];
       const isLoad = series.some(one => one.stacked);
-      charts.push([isLoad ? 0 : 1, timeChart({ name: title(topic), wide: isLoad, unit, series: all, now, bands: isLoad ? bandsOf(tariff, from, Math.max(...all.map(one => one.points.at(-1)[0]))) : [] })]);
+      charts.push([isLoad ? 0 : 1, timeChart({ name: title(topic), wide: isLoad, unit, series: all, now, marks, bands: isLoad ? bandsOf(tariff, from, Math.max(...all.map(one => one.points.at(-1)[0]))) : [] })]);
     }
   }
   const plans = [...outputs].filter(([name]) => !used.has(name)).flatMap(([name, result]) => chartsOf(coursesOf(result)).map(({ unit, series }) =>
-    timeChart({ name: series.length > 1 ? name : `${name}: ${labelOr(series[0].name, "Series 1")}`, unit, series, now })));
+    timeChart({ name: series.length > 1 ? name : `${name}: ${labelOr(series[0].name, "Series 1")}`, unit, series, now, marks })));
   return { charts: charts.sort((one, other) => one[0] - other[0]).map(([, chart]) => chart), plans };
 }
 

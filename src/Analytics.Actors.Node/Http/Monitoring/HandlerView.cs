@@ -24,6 +24,7 @@ internal static class HandlerView
             ["memory_bytes"] = (code as PythonModule)?.Workers.MemoryBytes,
             ["call_seconds"] = Math.Round(node.Observer.Metrics.CallSecondsByModule.GetValueOrDefault(handler.Name), 6),
             ["calls"] = calls,
+            ["current"] = WorkViews.CallsOfVersions(node, handler.Name, ModuleVersions.Of(code)),
             ["calls_running"] = load.Running,
             ["calls_waiting"] = load.Waiting,
             ["problems"] = WorkViews.Problem(node, handler) is { } problem ? new JsonObject { [node.Options.NodeId] = problem } : [],

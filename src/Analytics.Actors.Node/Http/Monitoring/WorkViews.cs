@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Batches;
 using Analytics.Actors.Core.Forecasts;
+using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
@@ -83,6 +84,20 @@ internal static class WorkViews
             .Concat(shard.Handlers.Queues.SelectMany(queue => queue.Calls.Select(_ => queue.Name)))
             .CountBy(name => name);
 
+    /// <summary>Returns the fields <c>calls</c> and <c>call_seconds</c> for only these versions of a module or batch handler.</summary>
+    public static JsonObject CallsOfVersions(IModuleAccess node, string module, IReadOnlyList<string> versions)
+    {
+        var (calls, durationUs) = (new JsonObject(), 0L);
+        foreach (var kind in Enum.GetValues<CallOutcomeKind>().Except([CallOutcomeKind.Deferred]))
+        {
+            var totals = versions.DefaultIfEmpty().Select(version => node.Calls?.AttemptsOf(module, version, kind) ?? default).ToList();
+            calls[kind.Label()] = totals.Sum(total => total.Count);
+            durationUs += totals.Sum(total => total.DurationUs);
+        }
+
+        return new JsonObject { ["calls"] = calls, ["call_seconds"] = durationUs / 1e6 };
+    }
+
     public static JsonArray Modules(
         IModuleAccess node, Dictionary<string, int> openBatches, ILookup<string, VersionScores> scores, IReadOnlyList<OutageView> outages)
     {
@@ -119,6 +134,7 @@ internal static class WorkViews
                 ["memory_bytes"] = (code as PythonModule)?.Workers.MemoryBytes,
                 ["call_seconds"] = Math.Round(seconds.GetValueOrDefault(module.Name), 6),
                 ["calls"] = calls,
+                ["current"] = CallsOfVersions(node, module.Name, versions),
                 ["calls_running"] = running,
                 ["calls_waiting"] = waiting,
                 ["calls_stuck"] = stuck.GetValueOrDefault(module.Name),

@@ -51,7 +51,7 @@ internal sealed class ModuleCommands(CliContext context)
             A row named MODULE.handler shows the module's batch handler.
             The calls of a SUSPENDED module wait until it works again. The calls of a FAILING module become dead letters.
             The "memory" column is the memory of the module's worker processes on all nodes.
-            The "mean" column is the mean duration of a call since the nodes started.
+            The columns "calls", "errors" and "mean" (the duration of a call) cover the current version since the nodes started.
             A second table compares each module that declares a "forecast" with the measured values. Its skill is relative to the better of
             the baselines "same time yesterday" and "always zero".
             """);
@@ -76,7 +76,7 @@ internal sealed class ModuleCommands(CliContext context)
                 Count(Calls(module).Sum()), Count(Calls(module, "error", "timeout").Sum()),
                 Text(module["calls_running"]),
                 Text(module["calls_waiting"]),
-                Calls(module).Sum() is > 0 and var calls ? CallDuration(Number(module["call_seconds"]) * 1000 / calls) : "-",
+                Calls(module).Sum() is > 0 and var calls ? CallDuration(Number(Current(module)["call_seconds"]) * 1000 / calls) : "-",
             ]));
         if (LiveScores.Table(modules.AsArray()) is (var columns, [_, ..] rows)) table += $"\n\n{LiveScores.Title}\n{Render(columns, rows)}";
         return problems.Count == 0 ? table : $"{table}\n\n{string.Join('\n', problems.Select(problem => "- " + Visible(problem)))}";
@@ -109,8 +109,11 @@ internal sealed class ModuleCommands(CliContext context)
 
     private static IEnumerable<OutageView> OutagesOf(JsonNode module) => OutageView.In(module).Where(outage => outage.Module == $"{module["module"]}");
 
+    // A node of release 0.8 has only the totals of all versions.
+    private static JsonNode Current(JsonNode module) => module["current"] ?? module;
+
     private static IEnumerable<double> Calls(JsonNode module, params string[] outcomes) =>
-        (module["calls"] as JsonObject ?? []).Where(outcome => outcomes.Length == 0 || outcomes.Contains(outcome.Key))
+        (Current(module)["calls"] as JsonObject ?? []).Where(outcome => outcomes.Length == 0 || outcomes.Contains(outcome.Key))
             .Select(outcome => Number(outcome.Value));
 
     // Windows are long, so a long list is reduced to its last entry, which is the newest.
