@@ -1,6 +1,7 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Workshop.Bench.Allocations;
 using Analytics.Actors.Workshop.Bench.Counts;
+using Analytics.Actors.Workshop.Bench.Deployments;
 using Analytics.Actors.Workshop.Bench.Fleet;
 using Analytics.Actors.Workshop.Bench.History;
 using Analytics.Actors.Workshop.Bench.InProcess;
@@ -20,7 +21,7 @@ internal static class BenchScenarios
         new MixScenario(), new PushesScenario(), new OcppScenario(), new Uc2Scenario(), new ShuffleScenario(), new CheckpointsScenario(),
         new LatencyScenario(), new AnalyzeScenario(), new PythonScenario(), new VectorizedScenario(), new HistoryScenario(), new RestartScenario(),
         new WalScenario(), new IdleScenario(), new ScaleOutScenario(), new ResultAllocationsScenario(), new FleetScenario(),
-        new OutageScenario(), new FailedCallsScenario(), new KafkaStreamsScenario(), .. InProcessScenario.All, new CountsScenario(),
+        new OutageScenario(), new FailedCallsScenario(), new RehearsalScenario(), new KafkaStreamsScenario(), .. InProcessScenario.All, new CountsScenario(),
     ];
 
     public static IReadOnlyList<IModule> Modules => [new Uc2Statistics(), new ShuffleConsumer(), new Echo(), new GridReader(), .. MeteredModule.BuiltIns()];

@@ -18,6 +18,8 @@ internal sealed partial class DefaultNode : IAsyncDisposable
 
     public BenchProcess Process => process!;
 
+    public Uri Address => http.BaseAddress!;
+
     /// <summary>Starts the node, and waits until it reads its topics.</summary>
     /// <param name="program">See <see cref="BenchOptions.Program"/>.</param>
     public async Task StartAsync(NodeFiles files, JsonObject store, string? program, CancellationToken cancellation)
@@ -27,7 +29,7 @@ internal sealed partial class DefaultNode : IAsyncDisposable
         process = BenchProcess.StartOf(program, "node", "--config", file, SelfLauncher.UntilInputEnds);
         var started = await process.RequestAsync(
             null, line => line.Contains("\"HttpStarted\"", StringComparison.Ordinal), StartLimit, cancellation).ConfigureAwait(false);
-        var addresses = Address().Matches(started);
+        var addresses = LoggedAddress().Matches(started);
         http.BaseAddress = new Uri(addresses[0].Value);
         metrics = new Uri($"{addresses[1].Value}metrics");
         for (var waited = Stopwatch.StartNew(); ; await Task.Delay(PollInterval, cancellation).ConfigureAwait(false))
@@ -83,7 +85,7 @@ internal sealed partial class DefaultNode : IAsyncDisposable
     }
 
     [GeneratedRegex(@"http://[0-9.]+:[0-9]+/")]
-    private static partial Regex Address();
+    private static partial Regex LoggedAddress();
 
     [GeneratedRegex("""^data_analysis_checkpoint_seconds_(?:sum|bucket\{.*le="([^"]+)")\S* (\S+)""", RegexOptions.Multiline)]
     private static partial Regex CommitSample();

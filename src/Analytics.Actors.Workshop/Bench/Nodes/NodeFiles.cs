@@ -9,6 +9,9 @@ internal sealed record NodeFiles(KafkaClientOptions Kafka, string Group, int Sha
     /// <summary>The folder with the code of the modules, or null for the default.</summary>
     public string? CodeFolder { get; init; }
 
+    /// <summary>True to allow deployments. It needs a <see cref="CodeFolder"/>.</summary>
+    public bool Deploys { get; init; }
+
     /// <inheritdoc cref="BenchOptions.IsExactlyOnce"/>
     public bool IsExactlyOnce { get; init; }
 
@@ -41,6 +44,7 @@ internal sealed record NodeFiles(KafkaClientOptions Kafka, string Group, int Sha
         if (IsExactlyOnce) configuration["kafka"]!["exactlyOnce"] = true;
         if (FailedCallBytes is { } bytes) configuration["deadLetters"] = new JsonObject { ["bytesPerModule"] = bytes };
         if (CodeFolder is not null) configuration["code"] = new JsonObject { ["folders"] = new JsonArray(CodeFolder) };
+        if (Deploys) configuration["code"]!["deploy"] = true;
         foreach (var (name, value) in settings ?? []) configuration[name] = value?.DeepClone();
         var file = Path.Combine(folder, "node.json");
         await File.WriteAllTextAsync(file, configuration.ToJsonString(), cancellation).ConfigureAwait(false);
