@@ -20,7 +20,8 @@ internal sealed class HandlerOutcomes(ShardOutputs outputs)
             case { Kind: CallOutcomeKind.Result }:
                 Report(call, outcome.Kind, "", true);
                 var version = UploadVersion.Read(call.State.Upload.Memory);
-                outputs.Upload(module.OutputTopic, call.BatchId, outcome.Json.ToArray(), call.BatchId, version, nowMs, call.Trigger.Traces, call.ReadRevision());
+                outputs.Upload(
+                    module.OutputTopic, call.BatchId, outcome.Json.ToArray(), call.BatchId, version, nowMs, call.Trigger.Traces, call.ReadRevision());
                 break;
             case { Kind: CallOutcomeKind.Nothing, Reason: CallOutcome.NoCode }:
                 Fail(call, CallOutcomeKind.Error, CallOutcome.NoHandler, nowMs);

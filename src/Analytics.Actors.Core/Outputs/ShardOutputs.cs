@@ -286,7 +286,8 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
         var written = KeyValuePair.Create(Header.Origin, origin.ToString());
         KeyValuePair<string, string>[] headers = (version, revision) switch
         {
-            ({ } code, { } upload) => [written, new(Header.Batch, batchId), upload.RevisionHeader, upload.CompleteHeader, code.ModuleHeader, code.PipelineHeader],
+            ({ } code, { } upload) =>
+                [written, new(Header.Batch, batchId), upload.RevisionHeader, upload.CompleteHeader, code.ModuleHeader, code.PipelineHeader],
             ({ } code, _) when batchId.Length > 0 => [written, new(Header.Batch, batchId), code.ModuleHeader, code.PipelineHeader],
             ({ } code, _) => [written, code.ModuleHeader, code.PipelineHeader],
             _ => [written],

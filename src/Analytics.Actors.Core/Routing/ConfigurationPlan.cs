@@ -164,7 +164,8 @@ internal sealed record ConfigurationPlan(
                 isCleared ? "windows are cleared, because their type changes" : "windows keep the data that is still compatible", isCleared));
         if (before.Window != after.Window)
             changes.Add(new(what, written.Of("window"),
-                after.Window > before.Window ? "windows keep their data and grow" : "windows are truncated to the newest entries", after.Window < before.Window));
+                after.Window > before.Window ? "windows keep their data and grow" : "windows are truncated to the newest entries",
+                after.Window < before.Window));
         if (before.PeriodMs != after.PeriodMs || before.Align != after.Align)
             changes.Add(new(what, written.Of("period", "align"), "window rows that do not align with the new periods are dropped", true));
         if (before.TimeZone != after.TimeZone)

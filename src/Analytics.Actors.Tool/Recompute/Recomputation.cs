@@ -49,7 +49,7 @@ internal static class Recomputation
             return;
         var (own, running) = ($"The local code of {module.Name} has version {local}", request.DeployedVersions[module.Name]);
         if (request.NeedsDeployedCode)
-            throw new BadArgumentsException($"--deployed: {own}, but the nodes run version {running} from their own files. Copy those files, or run the command on a node.");
+            throw new BadArgumentsException($"--deployed: {own}, but the nodes run version {running} from their own files. Use those files.");
         error.WriteLine($"Warning: {own}, but the cluster runs the deployed version {running}. This command uses the local code, unless you add --deployed.");
     }
 

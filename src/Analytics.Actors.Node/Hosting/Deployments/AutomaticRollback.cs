@@ -124,7 +124,8 @@ internal sealed class AutomaticRollback(NodeContext node, SupervisedPool? pool, 
         }
         catch (Exception failure)
         {
-            if (!cancellation.IsCancellationRequested) node.Observer.Warn($"Cannot compare failed calls with the previous code; retrying. Cause: {failure.Message}");
+            if (!cancellation.IsCancellationRequested)
+                node.Observer.Warn($"Cannot compare failed calls with the previous code; retrying. Cause: {failure.Message}");
         }
         finally
         {

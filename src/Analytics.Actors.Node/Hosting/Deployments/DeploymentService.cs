@@ -148,7 +148,8 @@ internal sealed class DeploymentService(
 
     /// <summary>Returns a version, or the current one for null, with the archives of its modules that have code.</summary>
     /// <exception cref="ConfigurationRefusedException">There is no such version.</exception>
-    public async Task<(ConfigurationVersion Version, List<(string Module, string? Archive)> Modules)> ListCodeAsync(long? number, CancellationToken cancellation)
+    public async Task<(ConfigurationVersion Version, List<(string Module, string? Archive)> Modules)> ListCodeAsync(
+        long? number, CancellationToken cancellation)
     {
         var version = await ReadAsync(number, cancellation).ConfigureAwait(false);
         var modules = versions.Check(version.Text, "the file").Pipeline?.Modules.Values.Where(module => (module.Code ?? module.Handler?.Code) is not null);

@@ -29,7 +29,8 @@ internal sealed class RehearsalService(NodeContext node, SupervisedPool? pool)
 
         var changed = RehearsalScope.FindChanged(pipeline, candidate, next.IsRunning);
         var scope = RehearsalScope.Of(pipeline, candidate, changed);
-        List<string> notes = [.. scope.NotCompared, .. candidate.Handlers.Where(handler => scope.Modules.Contains(handler.HandlerOf) || !next.IsRunning(handler.Name))
+        List<string> notes = [.. scope.NotCompared, .. candidate.Handlers
+            .Where(handler => scope.Modules.Contains(handler.HandlerOf) || !next.IsRunning(handler.Name))
             .Select(handler => $"The batch handler of {handler.HandlerOf} was loaded, but not called.")];
         await next.LoadAsync(scope.Modules, withHandlers: false, cancellation).ConfigureAwait(false);
         await using var current = new RehearsedVersion(node, pipeline, isRunning: true);

@@ -13,7 +13,7 @@ internal sealed class StoredStations(CheckpointStore store, NodeOptions options,
 {
     public const int SampleMax = 1_000;
 
-    /// <summary>Returns a sample of the stations that have data of these topics, and the number of all such stations. Every node gets the same sample.</summary>
+    /// <summary>Returns a sample of the stations that have data of these topics, and the number of all such stations. Every node gets the same one.</summary>
     public async Task<(List<string> Sample, int Total)> SampleAsync(IEnumerable<string> topics, CancellationToken cancellation)
     {
         var suffixes = topics.Select(topic => StationRows.WindowKey("", topic)).ToList();

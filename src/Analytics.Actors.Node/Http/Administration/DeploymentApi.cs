@@ -91,7 +91,8 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
     }
 
     private static List<string> AcceptedIn(JsonObject body) => [.. (body["accepted"]?.AsArray() ?? []).Select(entry =>
-        entry?.GetValue<string>() is { } id && id.All(c => c > ' ') ? id : throw CommandBody.Refused("accepted: must be a list of error ids from a rehearsal"))];
+        entry?.GetValue<string>() is { } id && id.All(c => c > ' ') ? id
+            : throw CommandBody.Refused("accepted: must be a list of error ids from a rehearsal"))];
 
     private async Task<JsonObject> PlanRollbackAsync(HttpRequest request)
     {
@@ -124,7 +125,8 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
             if (isRehearsal) (refused, report) = await new NodeRehearsals(node, peers, Admin.Deployments).RunAsync(candidate, author.By, cancellation);
             else refused = (prepared = await new CodePreparation(node, peers, Admin.Deployments).RunAsync(candidate, author.By, cancellation)).Refused;
             if (refused.Count > 0) (applied, report) = (applied with { Planned = planned with { Plan = planned.Plan! with { Refused = refused } } }, null);
-            else if (!isRehearsal) (applied, summary) = await Admin.Deployments.CommitAsync(candidate, prepared.Versions, author.By, author.Comment, cancellation);
+            else if (!isRehearsal)
+                (applied, summary) = await Admin.Deployments.CommitAsync(candidate, prepared.Versions, author.By, author.Comment, cancellation);
         }
 
         // A deployment may follow a rehearsal.

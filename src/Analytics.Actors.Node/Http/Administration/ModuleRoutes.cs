@@ -23,7 +23,8 @@ internal sealed class ModuleRoutes(IModuleAccess node, IAdminAccess admin, NodeP
 
     private async Task<JsonObject> ResetStateAsync(HttpRequest request)
     {
-        var given = await CommandBody.ReadAsync(request, "The request body must be JSON, and its station a string", body => body?["station"]?.GetValue<string>());
+        var given = await CommandBody.ReadAsync(
+            request, "The request body must be JSON, and its station a string", body => body?["station"]?.GetValue<string>());
         var station = given is null ? null : node.StationIdOf(given);
         request.Body.Position = 0;
         var response = await CollectAsync(request, $"{Root}/reset-state", new JsonObject { ["station"] = station }, async (module, by) =>

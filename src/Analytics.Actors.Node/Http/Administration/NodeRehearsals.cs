@@ -39,7 +39,8 @@ internal sealed class NodeRehearsals(IClusterAccess node, NodePeers peers, Deplo
             Warnings = [.. nodes.Running.Except(responses.Select(response => response.Node))
                 .Select(name => $"{name} has stopped during the rehearsal, so its stations were not compared. Check its log.")],
         };
-        var reports = responses.Where(response => response.Status == StatusCodes.Status200OK).Select(one => ApiJson.Read<RehearsalReport>(one.Body["rehearsal"]));
+        var reports = responses.Where(response => response.Status == StatusCodes.Status200OK)
+            .Select(one => ApiJson.Read<RehearsalReport>(one.Body["rehearsal"]));
         return ([.. responses.Except(earlier).SelectMany(CodeReports.Refusals), .. responses.Count == 0 ? [CodeReports.NoNode] : (PlannedChange[])[]],
             RehearsalReport.Merge([.. reports, gaps]));
 

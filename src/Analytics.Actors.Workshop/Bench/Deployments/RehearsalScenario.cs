@@ -37,7 +37,8 @@ internal sealed class RehearsalScenario : IBenchScenario
             var partitions = await broker.AddTopicAsync("METERS", cancellation).ConfigureAwait(false);
             await broker.AddOutputAsync("model", cancellation).ConfigureAwait(false);
             var (code, file) = (project.CreateSubdirectory("modules").FullName, Path.Combine(project.FullName, "pipeline.json"));
-            var files = new NodeFiles(broker.Kafka, $"{broker.GroupPrefix}-rehearsal", Shards, broker.Translate(Pipeline)) { CodeFolder = code, Deploys = true };
+            var files =
+                new NodeFiles(broker.Kafka, $"{broker.GroupPrefix}-rehearsal", Shards, broker.Translate(Pipeline)) { CodeFolder = code, Deploys = true };
             await broker.AddGroupAsync(files.Group, () => Task.CompletedTask, cancellation).ConfigureAwait(false);
             await File.WriteAllTextAsync(file, files.Pipeline, cancellation).ConfigureAwait(false);
             await WriteModelAsync(code, "1", cancellation).ConfigureAwait(false);
@@ -46,7 +47,8 @@ internal sealed class RehearsalScenario : IBenchScenario
 
             using var feed = new BenchFeed(broker.Kafka);
             var records = Enumerable.Range(0, stations).Chunk(StationsMax).ToList();
-            foreach (var items in records.Select(numbers => numbers.Select(number => new { stationId = Invariant($"S{number}"), kw = Enumerable.Range(1, 168) })))
+            foreach (var items in records.Select(numbers =>
+                numbers.Select(number => new { stationId = Invariant($"S{number}"), kw = Enumerable.Range(1, 168) })))
                 feed.Send(partitions[0], [], JsonSerializer.SerializeToUtf8Bytes(items));
             await OutageScenario.AwaitAsync(
                 "the live calls", async () => (await node.CountAsync(cancellation).ConfigureAwait(false)).Uploads >= records.Count, cancellation)

@@ -18,7 +18,8 @@ internal static class CodeDownload
 
     public static Command Command(CliContext context)
     {
-        var version = new Argument<long?>("VERSION") { Description = "The version to download. [default: the current version]", Arity = ArgumentArity.ZeroOrOne };
+        var version =
+            new Argument<long?>("VERSION") { Description = "The version to download. [default: the current version]", Arity = ArgumentArity.ZeroOrOne };
         var target = new Option<string?>("--out") { Description = "A new or empty folder. [default: version-VERSION]", HelpName = "FOLDER" };
         var command = new Command("download", "Write the pipeline and the deployed code of a version to a folder.") { version, target };
         var view = new ApiView(context, command, isWatched: false);
@@ -62,7 +63,8 @@ internal static class CodeDownload
     }
 
     private static string DescribeParts(Dictionary<string, string?> places) => places.Values.Distinct().Count() == 1 ? ""
-        : " After an automatic rollback, its modules run the code of several deployments:" + string.Concat(places.GroupBy(place => place.Value, place => place.Key)
+        : " After an automatic rollback, its modules run the code of several deployments:"
+        + string.Concat(places.GroupBy(place => place.Value, place => place.Key)
             .Select(modules => $"\n  {modules.Key ?? "the folders of the nodes"}: {string.Join(", ", modules)}"));
 
     private static async Task<Dictionary<string, string>> WriteProjectAsync(HttpClient http, CodeListing listing, string folder, CancellationToken cancellation)

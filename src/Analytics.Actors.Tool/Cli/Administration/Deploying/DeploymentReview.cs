@@ -84,7 +84,8 @@ internal sealed class DeploymentReview
         else if (report.HasFailures) return ($"Not deployed, because stations fail that succeed with the current version.{advice}", CommandRoot.BadArguments);
 
         var isDestructive = (plan["changes"]?.AsArray() ?? []).Any(change => IsTrue(change!["destructive"]));
-        var concern = string.Join(" and ", new[] { report.IsSuspicious ? "suspicious differences" : null, isDestructive ? "destructive changes" : null }.OfType<string>());
+        var concern = string.Join(
+            " and ", new[] { report.IsSuspicious ? "suspicious differences" : null, isDestructive ? "destructive changes" : null }.OfType<string>());
         if (concern.Length > 0 && parse.GetValue(strict)) return ($"Not deployed, because --strict rejects {concern}.{advice}", CommandRoot.BadArguments);
         if (parse.GetValue(dryRun)) return ($"Nothing was changed (--dry-run).{advice}", CommandRoot.Done);
         if (concern.Length > 0)

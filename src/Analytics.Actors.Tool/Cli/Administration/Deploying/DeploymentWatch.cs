@@ -127,7 +127,8 @@ internal sealed class DeploymentWatch(JsonNode applied, JsonNode before, TimePro
         {
             var isProtected = Trials.Any(trial => $"{trial["module"]}" == module && IsTrue(trial["has_previous"]));
             yield return $"No call of {Unproven(module) ?? module} has succeeded within {watched.TotalSeconds:0} s"
-                + (failed == 0 ? "." : $", and {Calls(failed)} failed.") + (isProtected ? " If it fails where the previous code succeeds, the cluster rolls it back." : "");
+                + (failed == 0 ? "." : $", and {Calls(failed)} failed.")
+                + (isProtected ? " If it fails where the previous code succeeds, the cluster rolls it back." : "");
         }
     }
 

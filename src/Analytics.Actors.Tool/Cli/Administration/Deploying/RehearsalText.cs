@@ -40,7 +40,8 @@ internal static class RehearsalText
         var quoted = station.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.') ? station
             : $"'{station.Replace("'", "'\\''", StringComparison.Ordinal)}'";
         var name = (owner.Changed ? owner : report.Modules[0]).Module;
-        return Tables.Visible($" To {(owner.Changed && worst.Kind == Difference.Failure ? "debug" : "see a result")}, run: analytics modules try {name} --station {quoted}");
+        var purpose = owner.Changed && worst.Kind == Difference.Failure ? "debug" : "see a result";
+        return Tables.Visible($" To {purpose}, run: analytics modules try {name} --station {quoted}");
     }
 
     private static IEnumerable<string[]> RowsOf(ModuleComparison module)
@@ -108,5 +109,6 @@ internal static class RehearsalText
 
     private static string Stations(int count) => ReportFormat.Count(count, "station");
 
-    private static string Number(double? value) => value!.Value.ToString(Math.Abs(value.Value) is >= 100 and < 1e13 ? "#,0" : "G3", CultureInfo.InvariantCulture);
+    private static string Number(double? value) =>
+        value!.Value.ToString(Math.Abs(value.Value) is >= 100 and < 1e13 ? "#,0" : "G3", CultureInfo.InvariantCulture);
 }
