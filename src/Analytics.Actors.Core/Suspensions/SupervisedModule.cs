@@ -49,9 +49,9 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
 
     private long? VerifiedByMs => state == CircuitState.Verifying ? stateSinceMs + (2 * module!.CallTimeoutMs) : null;
 
-    /// <summary>Returns true if the module is suspended, or if a call for this or an older record has no final outcome yet.</summary>
-    public bool IsBusyWith(long recordMs) =>
-        suspension is not null || calls.Running.Concat(calls.Withheld.Select(failure => failure.Call)).Any(call => call.PlausibleRecordMs <= recordMs);
+    /// <summary>Returns true if the code is suspended before its first success, or if a call for this or an older record has no final outcome yet.</summary>
+    public bool IsBusyWith(long recordMs) => (suspension is not null && code.Successes == 0)
+        || calls.Running.Concat(calls.Withheld.Select(failure => failure.Call)).Any(call => call.PlausibleRecordMs <= recordMs);
 
     /// <summary>Returns true if the host must run the call.</summary>
     public bool Admit(ModuleCall call)

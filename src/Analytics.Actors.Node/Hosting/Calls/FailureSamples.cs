@@ -4,7 +4,7 @@ using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
 namespace Analytics.Actors.Node.Hosting.Calls;
 
 /// <summary>A live call that has failed after its retries, or a failed probe.</summary>
-/// <param name="ErrorId">See <see cref="ErrorCount.IdOf"/>.</param>
+/// <param name="ErrorId">See <see cref="ErrorGroup.IdOf"/>.</param>
 internal sealed record FailureSample(ModuleCall Call, string ErrorId);
 
 /// <summary>Keeps a few failed calls of each kind for the automatic rollback, so that stations that always fail cannot crowd out a new error.</summary>

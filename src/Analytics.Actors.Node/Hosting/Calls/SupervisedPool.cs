@@ -171,7 +171,7 @@ internal sealed class SupervisedPool : ISupervisorHost, IDisposable
     {
         if (callReport.Outcome is { Kind: CallOutcomeKind.Error or CallOutcomeKind.Timeout } failure
             && (call.IsProbe || !AttemptPolicy.IsRetried(call.Module, call.Id.Attempt, failure)))
-            Failures.Add(new FailureSample(call, ErrorCount.IdOf(call.Module.Name, failure.Reason, call.Input.Station)));
+            Failures.Add(new FailureSample(call, ErrorGroup.IdOf(call.Module.Name, failure.Reason, call.Input.Station)));
         lock (gate)
         {
             if (callReport.Outcome is { } outcome) supervisor[call.Module.Name].Returned(call, outcome, callReport.IsReleased, NowMs);

@@ -20,6 +20,10 @@ internal sealed class AutomaticRollback(NodeContext node, SupervisedPool? pool, 
     // A suspension of this length has had two probes.
     private const long ProbedMs = 4_000;
 
+    // A suspension ends within this time after its cause.
+    private const long RecoveryMs = 25_000;
+    private const long ClockSkewMs = 1_000;
+
     // Each comparison loads two versions, and a station that always fails must not keep the node busy with that.
     private const long PauseMinMs = 2_000, PauseMaxMs = 60_000;
     private const long ExtensionIntervalMs = 60_000;
@@ -28,6 +32,7 @@ internal sealed class AutomaticRollback(NodeContext node, SupervisedPool? pool, 
     private static readonly TimeSpan CheckpointDelay = TimeSpan.FromMilliseconds(300);
 
     private readonly CheckpointStore store = node.Dependencies.Store;
+    private readonly Dictionary<(long Version, string Module), long> unreproducedAtMs = [];
     private List<CodeTrial> trials = [];
     private long trialsVersion, extendedMs;
     private (long Version, long Ms, long UntilMs) pause;
@@ -143,19 +148,28 @@ internal sealed class AutomaticRollback(NodeContext node, SupervisedPool? pool, 
         var name = failed[0].Call.Module.Name;
         var changed = plan.Trials.Select(trial => trial.Module).ToList();
         var modules = RehearsalScope.Of(pipeline, pipeline, changed).Modules.Intersect(RehearsalScope.Of(pipeline, plan.Pipeline, changed).Modules).ToList();
-        if (!modules.Contains(name))
-        {
-            // This code must not be rehearsed, so the only evidence is that it has not worked since the deployment.
-            var outage = pool!.Outages.FirstOrDefault(one => one.Module == name && one is { IsSuspended: true, ForMs: >= ProbedMs });
-            return outage is not null && !pool.StatusOf(name).HasWorked && plan.Trials.Any(trial => !trial.HasWorked)
-                ? $"has not worked, and {name} is suspended: {SuspensionLog.Shorten(outage.LastError)}" : null;
-        }
+        if (!modules.Contains(name)) return DescribeSuspension(plan, name, ProbedMs);
 
         modules.RemoveAll(other => !RehearsalScope.WithDependents(pipeline, [other]).Exists(module => module.Name == name));
         var report = await rehearsals.ReproduceAsync(plan.Pipeline, pipeline, modules, failed.Select(one => one.Call), cancellation).ConfigureAwait(false);
         var compared = report.Modules.Single(module => module.Module == name);
+        if (compared.New.Failed == 0)
+        {
+            // Either an outage has just ended, which the next probes show, or the code fails only outside a rehearsal.
+            unreproducedAtMs.TryAdd((plan.Version, name), Environment.TickCount64);
+            var forMs = Environment.TickCount64 - unreproducedAtMs[(plan.Version, name)];
+            return forMs >= RecoveryMs ? DescribeSuspension(plan, name, forMs) : null;
+        }
+
+        unreproducedAtMs.Remove((plan.Version, name));
         return compared.Differences.Exists(difference => difference.Severity == Findings.Rejected)
             && compared.Errors.Find(one => !plan.Trials.Any(trial => trial.Accepted.Contains(one.Id))) is { } error
             ? $"makes {name} fail where the previous code succeeds, for example for station {SuspensionLog.Shorten($"{error.Example}: {error.Text}")}" : null;
     }
+
+    // Without a comparison, the only evidence is a suspension that has followed the deployment without any success in between.
+    private string? DescribeSuspension(RollbackPlan plan, string name, long leastMs) =>
+        pool!.Outages.FirstOrDefault(one => one.Module == name) is { IsSuspended: true } outage && outage.ForMs >= leastMs && !pool.StatusOf(name).HasWorked
+        && node.Dependencies.Time.GetUtcNow().ToUnixTimeMilliseconds() - outage.ForMs >= plan.DeployedMs - ClockSkewMs
+            ? $"has not worked, and {name} is suspended: {SuspensionLog.Shorten(outage.LastError)}" : null;
 }

@@ -12,7 +12,8 @@ namespace Analytics.Actors.Node.Hosting.Deployments;
 /// <summary>The pipeline in which the modules of some trials have their previous code and declarations.</summary>
 /// <param name="Version">The version that the pipeline is to replace.</param>
 /// <param name="SinceMs">When the first of the trials was deployed.</param>
-internal sealed record RollbackPlan(long Version, IReadOnlyList<CodeTrial> Trials, PipelineConfiguration Pipeline, long SinceMs);
+/// <param name="DeployedMs">When the last of them was deployed.</param>
+internal sealed record RollbackPlan(long Version, IReadOnlyList<CodeTrial> Trials, PipelineConfiguration Pipeline, long SinceMs, long DeployedMs);
 
 /// <summary>Builds and stores the versions of automatic rollbacks. Every node may store one, and the store accepts only the first.</summary>
 internal sealed class RollbackPlanner(NodeContext node, ConfigurationService configurations, ConfigurationVersions versions)
@@ -52,7 +53,7 @@ internal sealed class RollbackPlanner(NodeContext node, ConfigurationService con
     /// <summary>Returns null if the modules must not or cannot be rolled back.</summary>
     public async Task<RollbackPlan?> PlanAsync(long version, PipelineConfiguration pipeline, IReadOnlyList<CodeTrial> trials, CancellationToken cancellation)
     {
-        var (declarations, codeOnly, sinceMs) = (pipeline.Text, pipeline.Text, long.MaxValue);
+        var (declarations, codeOnly, timesMs) = (pipeline.Text, pipeline.Text, new List<long>());
         var restored = new Dictionary<string, RestoredCode>(pipeline.Deployment.Restored);
         foreach (var trial in trials)
         {
@@ -64,7 +65,7 @@ internal sealed class RollbackPlanner(NodeContext node, ConfigurationService con
             codeOnly = PipelineEdits.Restore(
                 codeOnly, previous.Text, [.. CodeKeys.Select(key => (string[])["modules", trial.Module, key]), ["modules", trial.Module, "batch", "handler"]]);
             restored[trial.Module] = new RestoredCode(trial.PreviousArchive, "");
-            sinceMs = Math.Min(sinceMs, deployed.AppliedMs);
+            timesMs.Add(deployed.AppliedMs);
         }
 
         var code = pipeline.Deployment with { Restored = restored };
@@ -77,7 +78,8 @@ internal sealed class RollbackPlanner(NodeContext node, ConfigurationService con
         foreach (var text in (string[])[declarations, codeOnly])
         {
             planned = await configurations.PlanAsync(text, cancellation).ConfigureAwait(false);
-            if (!planned.IsRefused) return new RollbackPlan(version, trials, versions.Check(text, "the file").Pipeline! with { Deployment = code }, sinceMs);
+            if (planned.IsRefused) continue;
+            return new RollbackPlan(version, trials, versions.Check(text, "the file").Pipeline! with { Deployment = code }, timesMs.Min(), timesMs.Max());
         }
 
         Warn(trials, planned!);

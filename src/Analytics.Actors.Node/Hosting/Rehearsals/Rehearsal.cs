@@ -18,7 +18,7 @@ internal sealed class Rehearsal(IRehearsedVersion current, IRehearsedVersion nex
     private const int ChunkMax = 256, ExamplesMax = 3, FailingExamplesMax = 50;
 
     // If both versions fail at random, a failure of only the new one recurs with a probability of at most 1 in 4.
-    private const int Recurrences = 10, SlowRecurrences = 2, InconclusiveMax = 5;
+    private const int Recurrences = 10, InconclusiveMax = 5;
 
     private static readonly TimeSpan AddingTime = TimeSpan.FromMinutes(1), ChunkTime = TimeSpan.FromSeconds(2), SlowTime = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan YieldInterval = TimeSpan.FromMilliseconds(50);
@@ -27,16 +27,19 @@ internal sealed class Rehearsal(IRehearsedVersion current, IRehearsedVersion nex
         next.Modules.Select(name => KeyValuePair.Create(name, new ModuleComparison(name, changed.Contains(name), current.Modules.Contains(name)))));
 
     private readonly Dictionary<Difference, Evidence> differences = [];
+    private readonly long startedAt = time.GetTimestamp();
     private TimeSpan timedOut;
 
-    /// <summary>How often each module is called for a station.</summary>
-    public int Rounds { get; init; } = 2;
+    /// <summary>True if a live call has already failed for each station, so that one call of each version suffices.</summary>
+    public bool HasLiveFailures { get; init; }
 
     /// <summary>Returns true while live calls wait for a worker.</summary>
     public Func<bool> MustYield { get; init; } = () => false;
 
     /// <summary>The number of stations whose calls have ended.</summary>
     public int Stations { get; private set; }
+
+    private bool IsLate => time.GetElapsedTime(startedAt) >= AddingTime || timedOut >= SlowTime;
 
     /// <param name="read">Reads a part of the stations.</param>
     public async Task<RehearsalReport> RunAsync(
@@ -47,8 +50,7 @@ internal sealed class Rehearsal(IRehearsedVersion current, IRehearsedVersion nex
         List<string> warnings = [];
         try
         {
-            var begunAt = time.GetTimestamp();
-            for (var (first, size) = (0, 1); first < stations.Count && time.GetElapsedTime(begunAt) < AddingTime && timedOut < SlowTime;)
+            for (var (first, size) = (0, 1); first < stations.Count && !IsLate;)
             {
                 await YieldAsync(stop.Token).ConfigureAwait(false);
                 var chunkAt = time.GetTimestamp();
@@ -67,8 +69,9 @@ internal sealed class Rehearsal(IRehearsedVersion current, IRehearsedVersion nex
 
         foreach (var (difference, evidence) in differences)
         {
-            // A change of values that there was no time to repeat only asks for consent, so it counts.
-            var isConfirmed = IsConfirmed(difference) || (evidence.Repeated == 0 && difference.Kind != Difference.Failure);
+            // A difference that there was no time to repeat counts, except the failure of a flaky module.
+            var isConfirmed = evidence.ConfirmedBy is not null
+                || (!evidence.HasVanished && (difference.Kind != Difference.Failure || modules[difference.Module].Repaired == 0));
             modules[difference.Module].Differences.Add(
                 new(difference.Kind, difference.Field, evidence.Stations, evidence.ConfirmedBy ?? evidence.Examples[0].Id, isConfirmed));
         }
@@ -85,15 +88,15 @@ internal sealed class Rehearsal(IRehearsedVersion current, IRehearsedVersion nex
 
     private async Task CompareAsync(List<StoredStation> chunk, CancellationToken cancellation)
     {
-        // Each station that hangs delays the rest of its chunk by a timeout.
-        using var limit = new CancellationTokenSource(chunk.Count > 1 ? AddingTime : Timeout.InfiniteTimeSpan, time);
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation, limit.Token);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var tasks = chunk.ConvertAll(async station =>
         {
-            // Both versions run at the same time, so a busy machine or a short outage affects both.
-            var runs = await Task.WhenAll(current.RunAsync(station, Rounds, true, stop.Token), next.RunAsync(station, Rounds, true, stop.Token))
-                .ConfigureAwait(false);
-            return (station, PairsOf(runs[0], runs[1]));
+            var pairs = await RunBothAsync(station, stop.Token).ConfigureAwait(false);
+            // A private state can hide a difference: the module may skip data that it has seen, or the new version may have corrupted the state.
+            var hidden = station.States.Select(state => state.Name).Where(name => pairs.GetValueOrDefault(name)?.IsInconclusive == true).ToList();
+            var fresh = station with { WithoutState = hidden };
+            return hidden.Count > 0 && await RunBothAsync(fresh, stop.Token).ConfigureAwait(false) is var again && again[hidden[0]].Current!.HasResult
+                ? (fresh, again) : (station, pairs);
         });
         await foreach (var task in Task.WhenEach(tasks).ConfigureAwait(false))
         {
@@ -101,11 +104,22 @@ internal sealed class Rehearsal(IRehearsedVersion current, IRehearsedVersion nex
             var (station, pairs) = await task.ConfigureAwait(false);
             Stations++;
             foreach (var pair in pairs.Values) Add(station, pair);
-            if (timedOut >= SlowTime) await stop.CancelAsync().ConfigureAwait(false);
+            // Each further station that hangs would cost another timeout.
+            if (IsLate && pairs.Values.Any(pair => pair.New.IsSlow || pair.Current?.IsSlow == true)) await stop.CancelAsync().ConfigureAwait(false);
         }
 
         cancellation.ThrowIfCancellationRequested();
     }
+
+    // Both versions run at the same time, so a busy machine or a short outage affects both.
+    private async Task<Dictionary<string, RunPair>> RunBothAsync(StoredStation station, CancellationToken cancellation)
+    {
+        var runs = await Task.WhenAll(new[] { current, next }.Select(one => one.RunAsync(station, RoundsOf(station), true, cancellation)))
+            .ConfigureAwait(false);
+        return PairsOf(runs[0], runs[1]);
+    }
+
+    private int RoundsOf(StoredStation station) => HasLiveFailures && station.WithoutState.Count == 0 ? 1 : 2;
 
     private void Add(StoredStation station, RunPair pair)
     {
@@ -140,19 +154,19 @@ internal sealed class Rehearsal(IRehearsedVersion current, IRehearsedVersion nex
         {
             // A service with a rate limit rejects the second caller, so the order varies without a period.
             var isSwapped = BitOperations.PopCount(repetition) % 2 == 1;
-            var first = await (isSwapped ? next : current).RunAsync(station, Rounds, false, cancellation).ConfigureAwait(false);
-            var second = await (isSwapped ? current : next).RunAsync(station, Rounds, false, cancellation).ConfigureAwait(false);
+            var first = await (isSwapped ? next : current).RunAsync(station, RoundsOf(station), false, cancellation).ConfigureAwait(false);
+            var second = await (isSwapped ? current : next).RunAsync(station, RoundsOf(station), false, cancellation).ConfigureAwait(false);
             var pairs = isSwapped ? PairsOf(second, first) : PairsOf(first, second);
             var found = pairs.Values.SelectMany(pair => pair.FindDifferences()).ToHashSet();
             var isSlow = time.GetElapsedTime(begunAt) >= SlowTime;
             open.RemoveAll(difference =>
             {
-                differences[difference].Repeated++;
+                differences[difference].HasVanished |= !found.Contains(difference);
                 if (!found.Contains(difference))
                     return isSlow || pairs[difference.Module].CouldShow(difference) || repetition - recurred[difference] > InconclusiveMax;
                 // Slow calls allow only a few repetitions. They suffice if nothing suggests that the module is flaky.
                 var isSteady = ++recurred[difference] == repetition && modules[difference.Module].Repaired == 0;
-                if (recurred[difference] < (isSlow && isSteady ? SlowRecurrences : Recurrences)) return false;
+                if (recurred[difference] < (!isSlow || !isSteady ? Recurrences : HasLiveFailures ? 1 : 2)) return false;
                 differences[difference].ConfirmedBy = station.Id;
                 return true;
             });
@@ -165,7 +179,7 @@ internal sealed class Rehearsal(IRehearsedVersion current, IRehearsedVersion nex
     private sealed class Evidence
     {
         public int Stations { get; set; }
-        public int Repeated { get; set; }
+        public bool HasVanished { get; set; }
         public List<StoredStation> Examples { get; } = [];
         public string? ConfirmedBy { get; set; }
     }

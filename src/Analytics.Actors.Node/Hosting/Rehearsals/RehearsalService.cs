@@ -3,6 +3,8 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
+using Analytics.Actors.Node.Modules;
+using Analytics.Actors.Node.Workers;
 
 namespace Analytics.Actors.Node.Hosting.Rehearsals;
 
@@ -39,15 +41,14 @@ internal sealed class RehearsalService(NodeContext node, SupervisedPool? pool)
         var stations = new StoredStations(node.Dependencies.Store, node.Options, pipeline);
         var (sample, total) = await stations.SampleAsync(SampledTopics(candidate, scope.Modules), cancellation).ConfigureAwait(false);
         sample.RemoveAll(station => !shards.Contains(node.Options.ShardOf(station).Value));
-        var rehearsal = new Rehearsal(current, next, changed, TimeProvider.System)
-        {
-            MustYield = () => pool?.Pool.Load.Values.Any(load => load.Waiting > 0) == true,
-        };
+        var rehearsal = new Rehearsal(current, next, changed, TimeProvider.System) { MustYield = HasWaitingCalls };
         running[rehearsal] = new RehearsalProgress(candidate.Deployment.Archive, 0, sample.Count);
         try
         {
             var report = await rehearsal.RunAsync(sample, stations.ReadAsync, cancellation).ConfigureAwait(false);
-            return (CodeCheck.Empty, report with { StationsTotal = total, NotCompared = notes, Libraries = [.. next.Libraries] });
+            var windowed = RehearsalScope.WithDependents(candidate, scope.Modules.Where(name => candidate.Modules[name].Span is not null));
+            var modules = report.Modules.Select(module => module with { Partial = windowed.Exists(one => one.Name == module.Module) });
+            return (CodeCheck.Empty, report with { Modules = [.. modules], StationsTotal = total, NotCompared = notes, Libraries = [.. next.Libraries] });
         }
         finally
         {
@@ -56,22 +57,27 @@ internal sealed class RehearsalService(NodeContext node, SupervisedPool? pool)
     }
 
     /// <summary>Compares the running version with an earlier one, on the stations of failed calls. The running version is the new one of the report.</summary>
+    /// <exception cref="ModuleLoadException">A version cannot be loaded for the comparison.</exception>
     public async Task<RehearsalReport> ReproduceAsync(
         PipelineConfiguration earlier, PipelineConfiguration pipeline, IReadOnlyList<string> modules, IEnumerable<ModuleCall> failed,
         CancellationToken cancellation)
     {
         await using var before = new RehearsedVersion(node, earlier, isRunning: false);
         await using var after = new RehearsedVersion(node, pipeline, isRunning: true);
-        // Code that does not load fails its calls, which is the right evidence for both versions.
-        await Task.WhenAll(before.LoadAsync(modules, false, cancellation), after.LoadAsync(modules, false, cancellation)).ConfigureAwait(false);
+        var problems = await Task.WhenAll(before.LoadAsync(modules, false, cancellation), after.LoadAsync(modules, false, cancellation)).ConfigureAwait(false);
+        // If the live code has loaded, a copy that does not load shows only that the machine has no room for it.
+        problems[1].RemoveAll(one => node.Modules.All.GetValueOrDefault(one.Module) is MissingModule or PythonModule { Workers.Status.Failure: not null });
+        if (problems.SelectMany(found => found).FirstOrDefault() is ({ } name, var problem)) throw new ModuleLoadException($"module {name}: {problem}");
         var calls = failed.ToLookup(call => call.Input.Station);
         var stations = new StoredStations(node.Dependencies.Store, node.Options, pipeline);
-        var report = await new Rehearsal(before, after, modules, TimeProvider.System) { Rounds = 1 }.RunAsync(
+        var report = await new Rehearsal(before, after, modules, TimeProvider.System) { HasLiveFailures = true, MustYield = HasWaitingCalls }.RunAsync(
             [.. calls.Select(station => station.Key)],
             async (ids, stop) => (await stations.ReadAsync(ids, stop).ConfigureAwait(false)).ConvertAll(one => one with { FailedCall = calls[one.Id].First() }),
             cancellation).ConfigureAwait(false);
         return RehearsalReport.Merge([report]);
     }
+
+    private bool HasWaitingCalls() => pool?.Pool.Load.Values.Any(load => load.Waiting > 0) == true;
 
     // A module without a topic of its own stations is called for all stations.
     private static IEnumerable<string> SampledTopics(PipelineConfiguration pipeline, IEnumerable<string> modules)

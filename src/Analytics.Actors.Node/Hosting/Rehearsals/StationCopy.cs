@@ -16,6 +16,11 @@ internal sealed record StoredStation(string Id, IReadOnlyList<EntityState> Rows,
 {
     /// <summary>A live call that has failed. The windows may no longer hold its input.</summary>
     public ModuleCall? FailedCall { get; init; }
+
+    /// <summary>The modules that start with an empty private state.</summary>
+    public IReadOnlyList<string> WithoutState { get; init; } = [];
+
+    public IEnumerable<ModuleState> States => Rows.Select(ModuleStateRows.Read).OfType<ModuleState>();
 }
 
 /// <summary>The windows and private states of a station, loaded for one pipeline. Outcomes change only this copy.</summary>
@@ -38,7 +43,9 @@ internal sealed class StationCopy
         this.stored = stored;
         this.pipeline = pipeline;
         contexts = new WindowContexts(pipeline.TimeZone, long.MaxValue);
-        states = stored.Rows.Select(ModuleStateRows.Read).OfType<ModuleState>().ToDictionary(state => state.Name, state => (ReadOnlyMemory<byte>)state.Json);
+        states = stored.States.ToDictionary(state => state.Name, state => (ReadOnlyMemory<byte>)state.Json);
+        if (stored.FailedCall is { } failed) states[failed.Module.Name] = failed.Input.State;
+        foreach (var module in stored.WithoutState) states.Remove(module);
         if (pipeline.StationTimeZone is { } zone && Load(pipeline.Topics[zone.Topic]).NewestText(new FieldLocator([zone.Member])) is { Length: > 0 } name
             && LocalClock.TryParse(name, out var clock))
             ownClock = clock;
@@ -53,7 +60,7 @@ internal sealed class StationCopy
     {
         if (stored.FailedCall is { } failed && failed.Module.Name == module.Name && failed.Module.Topics.SequenceEqual(module.Topics)
             && !module.Topics.Any(outputs.ContainsKey))
-            return ForRehearsal(failed.Input);
+            return ForRehearsal(module, failed.Input);
 
         var (span, entries) = OldestSpanOf(module);
         CapturedTopic[] topics = [.. module.Topics.Select(topic =>
@@ -62,8 +69,7 @@ internal sealed class StationCopy
             || Array.Exists(topics, topic => topic is { Status: not TopicStatus.Missing, IsStale: false } && pipeline.Triggers(topic.Topic, module));
         var missing = topics.Count(topic => topic.Status == TopicStatus.Missing && module.RequiredTopics.Contains(topic.Topic));
         var isReady = missing == 0 || (module.RequiresAny && missing < module.RequiredTopics.Count) || module.OnIncomplete == IncompletePolicy.Call;
-        return isTriggered && isReady
-            ? ForRehearsal(new CapturedInput(timeMs, topics).ToModuleInput(stored.Id, span, states.GetValueOrDefault(module.Name))) : null;
+        return isTriggered && isReady ? ForRehearsal(module, new CapturedInput(timeMs, topics).ToModuleInput(stored.Id, span, default)) : null;
     }
 
     /// <param name="outcome">Null if the module was skipped.</param>
@@ -75,8 +81,10 @@ internal sealed class StationCopy
         if (outcome is { Kind: CallOutcomeKind.Result, Json: var json }) window.Receive(new WindowEvent([UploadWriter.Item(stored.Id, json)], timeMs), timeMs);
     }
 
-    private static ModuleInput ForRehearsal(ModuleInput input) =>
-        new(input.Station, input.TimeMs, input.Fragments, input.Quality) { Span = input.Span, State = input.State, IsRehearsal = true };
+    private ModuleInput ForRehearsal(ModuleConfiguration module, ModuleInput input) => new(input.Station, input.TimeMs, input.Fragments, input.Quality)
+    {
+        Span = input.Span, State = states.GetValueOrDefault(module.Name), IsRehearsal = true,
+    };
 
     // Closed event-time windows are not kept, so the module gets the entries that an open one has so far.
     private (EventSpan? Span, Dictionary<string, TopicWindow?> Entries) OldestSpanOf(ModuleConfiguration module)

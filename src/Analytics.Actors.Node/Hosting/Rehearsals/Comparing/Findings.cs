@@ -8,18 +8,21 @@ internal static class Findings
     // A field of fewer stations can come and go with an ordinary retraining.
     private const int StationsMin = 5;
 
-    public static ModuleComparison Judge(ModuleComparison module) =>
-        module with { Differences = module.Differences.ConvertAll(difference => difference with { Severity = SeverityOf(module, difference) }) };
+    public static ModuleComparison Judge(ModuleComparison module) => module with
+    {
+        Differences = [.. module.Differences.Select(one => one with { Confirmed = one.Confirmed || IsEvident(module, one.Kind, one.Stations) })
+            .Select(one => one with { Severity = SeverityOf(module, one) })],
+    };
 
     /// <summary>Returns true if so many stations have a difference that it cannot be chance, so it needs no repetition.</summary>
-    public static bool IsEvident(ModuleComparison module, string kind, int stations) =>
-        kind == Difference.Failure ? module is { HasCurrent: true, Repaired: 0, Current.Failed: 0 } && stations >= 20
-        : stations >= 20 && stations >= 0.8 * module.Stations;
+    public static bool IsEvident(ModuleComparison module, string kind, int stations) => stations >= 20
+        && (kind == Difference.Failure ? module is { HasCurrent: true, Repaired: 0 } && stations >= 5 * module.Current.Failed
+            : stations >= 0.8 * module.Stations);
 
     private static string SeverityOf(ModuleComparison module, DifferenceCount difference)
     {
         if (!difference.Confirmed) return Minor;
-        if (difference.Kind == Difference.Failure) return module.HasCurrent ? Rejected : Suspicious;
+        if (difference.Kind == Difference.Failure) return module is { HasCurrent: true, Partial: false } ? Rejected : Suspicious;
         var count = difference.Stations;
         var (before, after) = module.Fields.GetValueOrDefault(difference.Field);
         var isSuspicious = difference.Kind switch

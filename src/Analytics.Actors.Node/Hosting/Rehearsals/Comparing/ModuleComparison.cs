@@ -21,7 +21,7 @@ internal readonly record struct FieldTotals(int Stations, int Filled, int Numeri
         left.Stations + right.Stations, left.Filled + right.Filled, left.Numeric + right.Numeric, left.Sum + right.Sum, left.AbsoluteSum + right.AbsoluteSum,
         left.Filled > 0 ? left.Type : right.Type ?? left.Type);
 
-    public static FieldTotals Of(FieldProfile? field) =>
+    public static FieldTotals Of(ResultField? field) =>
         field is null ? default : new(1, Math.Sign(field.Filled), Math.Sign(field.Numbers), field.Mean, field.Magnitude, field.TypeName);
 }
 
@@ -36,7 +36,7 @@ internal sealed record DifferenceCount(string Kind, string Field, int Stations, 
 }
 
 /// <summary>The stations that fail only with the new version, and whose errors differ only in station ids and numbers.</summary>
-internal sealed record ErrorCount(string Id, string Text, int Stations, string Example)
+internal sealed record ErrorGroup(string Id, string Text, int Stations, string Example)
 {
     public static string IdOf(string module, string error, string station) =>
         FormattableString.Invariant($"{module}:{CallDetails.ErrorHashOf(error, station):x8}");
@@ -47,6 +47,9 @@ internal sealed record ErrorCount(string Id, string Text, int Stations, string E
 /// <param name="HasCurrent">False if only the new version is called.</param>
 internal sealed record ModuleComparison(string Module, bool Changed, bool HasCurrent)
 {
+    /// <summary>True if the inputs come from open event-time windows, which have fewer entries than those of live calls.</summary>
+    public bool Partial { get; init; }
+
     /// <summary>The stations for which a version was called.</summary>
     public int Stations { get; set; }
 
@@ -59,7 +62,7 @@ internal sealed record ModuleComparison(string Module, bool Changed, bool HasCur
     public VersionTotals Current { get; set; }
     public VersionTotals New { get; set; }
     public OrderedDictionary<string, FieldComparison> Fields { get; init; } = new(StringComparer.Ordinal);
-    public List<ErrorCount> Errors { get; init; } = [];
+    public List<ErrorGroup> Errors { get; init; } = [];
     public List<DifferenceCount> Differences { get; init; } = [];
 
     /// <summary>Adds up the comparisons of several nodes. A node that has the current version outranks those that lack it.</summary>
@@ -68,6 +71,7 @@ internal sealed record ModuleComparison(string Module, bool Changed, bool HasCur
         var parts = all.Where(part => part.HasCurrent || !all.Any(other => other is { HasCurrent: true, Stations: > 0 })).ToList();
         var total = new ModuleComparison(parts[0].Module, parts.Exists(part => part.Changed), parts.TrueForAll(part => part.HasCurrent))
         {
+            Partial = parts[0].Partial,
             Stations = parts.Sum(part => part.Stations),
             Compared = parts.Sum(part => part.Compared),
             Repaired = parts.Sum(part => part.Repaired),
@@ -92,7 +96,7 @@ internal sealed record ModuleComparison(string Module, bool Changed, bool HasCur
         var isTimed = pair.New.HasSucceeded && pair.Current?.HasSucceeded != false;
         Current += TotalsOf(pair.Current);
         New += TotalsOf(pair.New);
-        if (pair is { IsNewFailure: true, New.Failure.Reason: var error }) AddError(new(ErrorCount.IdOf(Module, error, station), error, 1, station));
+        if (pair is { IsNewFailure: true, New.Failure.Reason: var error }) AddError(new(ErrorGroup.IdOf(Module, error, station), error, 1, station));
         if (pair.Results.LastOrDefault() is not ({ } before, { } after)) return;
         Compared++;
         foreach (var path in before.Fields.Keys.Union(after.Fields.Keys))
@@ -107,7 +111,7 @@ internal sealed record ModuleComparison(string Module, bool Changed, bool HasCur
         if (Fields.TryGetValue(path, out var known) || Fields.Count < ResultProfile.FieldsMax) Fields[path] = new(known.Current + current, known.New + next);
     }
 
-    private void AddError(ErrorCount error)
+    private void AddError(ErrorGroup error)
     {
         var index = Errors.FindIndex(known => known.Id == error.Id);
         if (index < 0) Errors.Add(error);

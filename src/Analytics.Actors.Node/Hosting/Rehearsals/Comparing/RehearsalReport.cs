@@ -47,6 +47,7 @@ internal sealed record RehearsalReport
     {
         { Stations: 0 } => $"{module.Module} was not called, because no rehearsed station has its input.",
         { HasCurrent: true, Current.Results: 0 } => $"The current version of {module.Module} has returned no result.",
+        { Partial: true } => $"Complete event-time windows for {module.Module}. The calls had the entries of open windows.",
         _ => null,
     };
 

@@ -7,7 +7,7 @@ namespace Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
 internal enum FieldTypes { None = 0, Number = 1, String = 2, Boolean = 4, Object = 8 }
 
 /// <summary>Summarizes the values of one field of one result. The elements of a list count as values of the list's field.</summary>
-internal sealed class FieldProfile(string? parent)
+internal sealed class ResultField(string? parent)
 {
     // Smaller numbers are rounding errors, and the sums of larger numbers could overflow.
     private const double Tiny = 1e-9, Huge = 1e100;
@@ -67,7 +67,7 @@ internal sealed class ResultProfile
         AddFields(document.RootElement, null);
     }
 
-    public OrderedDictionary<string, FieldProfile> Fields { get; } = new(StringComparer.Ordinal);
+    public OrderedDictionary<string, ResultField> Fields { get; } = new(StringComparer.Ordinal);
 
     // Times and ids as keys differ between stations, so their values form one field.
     private static bool IsId(string key) => key is [>= '0' and <= '9', ..] || key.Count(char.IsAsciiDigit) >= IdDigits;
@@ -78,12 +78,12 @@ internal sealed class ResultProfile
         {
             var name = field.Name.Length <= NameLengthMax ? field.Name : string.Concat(field.Name.EnumerateRunes().Take(NameLengthMax));
             var path = parent is null ? name : $"{parent}.{(IsId(name) ? "*" : name)}";
-            if (!Fields.TryGetValue(path, out var profile) && Fields.Count < FieldsMax) Fields.Add(path, profile = new FieldProfile(parent));
+            if (!Fields.TryGetValue(path, out var profile) && Fields.Count < FieldsMax) Fields.Add(path, profile = new ResultField(parent));
             if (profile is not null) AddValue(field.Value, path, profile, 0);
         }
     }
 
-    private void AddValue(JsonElement value, string path, FieldProfile profile, int depth)
+    private void AddValue(JsonElement value, string path, ResultField profile, int depth)
     {
         if (value.ValueKind == JsonValueKind.Array)
         {

@@ -15,6 +15,7 @@ internal sealed class ModuleRun
 
     public bool WasCalled => Failure is not null || DurationMs is not null;
     public bool HasSucceeded => Failure is null && DurationMs is not null;
+    public bool IsSlow => Failure?.Kind == CallOutcomeKind.Timeout || DurationMs >= 1_000;
     public bool HasResult => Failure is null && Results.Exists(result => result is not null);
 
     /// <param name="outcome">Null if the module was skipped.</param>
@@ -45,6 +46,9 @@ internal sealed record RunPair(string Module, ModuleRun? Current, ModuleRun New)
 {
     public bool IsNewFailure => New.Failure is not null && Current?.HasSucceeded != false;
 
+    /// <summary>True if both versions have quickly ended in the same way without a result.</summary>
+    public bool IsInconclusive => Current is { WasCalled: true, HasResult: false, IsSlow: false } && !New.HasResult && Current.HasSucceeded == New.HasSucceeded;
+
     /// <summary>The rounds in which both versions have a result.</summary>
     public IEnumerable<(ResultProfile Current, ResultProfile New)> Results =>
         (Current?.Results ?? []).Zip(New.Results).Where(round => round is (not null, not null)).Select(round => (round.First!, round.Second!));
@@ -73,7 +77,7 @@ internal sealed record RunPair(string Module, ModuleRun? Current, ModuleRun New)
     /// <summary>Returns false if a failure could have hidden the difference.</summary>
     public bool CouldShow(Difference difference) => New.HasSucceeded && (difference.Kind == Difference.Failure || Current!.HasSucceeded);
 
-    private static string? Compare(FieldProfile before, FieldProfile after)
+    private static string? Compare(ResultField before, ResultField after)
     {
         if (before.Types != 0 && after.Types != 0 && (before.Depth != after.Depth || (before.Types & after.Types) == 0)) return Difference.Type;
         if (4 * after.Filled < before.Filled && after.Filled <= after.Blanks) return Difference.Blank;

@@ -46,6 +46,17 @@ public sealed class RehearsalCommandTests
     }
 
     [Fact]
+    public async Task A_module_that_skips_data_that_it_has_seen_is_compared_without_its_state()
+    {
+        const string Skips = "if state.get('seen'): return None\n    state['seen'] = True";
+        await using var project = new ForecastProject();
+        project.WriteForecast(Skips);
+        await project.StartAsync();
+        project.WriteForecast($"{Skips}; {NeedsCelsius}");
+        (await project.DeployAsync(2)).ShouldContain("NEW FAILURE");
+    }
+
+    [Fact]
     public async Task A_suspicious_difference_or_a_destructive_change_asks_in_a_terminal_and_warns_in_a_script()
     {
         await using var project = new ForecastProject();
@@ -120,7 +131,7 @@ public sealed class RehearsalCommandTests
             def f(inputs): return {s: ValueError() if s == "S0" else {"cost": d["load"].sum() * d["price"] * 2, "rows": d["load"].size} for s, d in inputs.items()}
             def daily(station_id, data): return {"n": 100 * data["_window"]["revision"]}
             """);
-        (await project.DeployAsync(2)).ShouldMatch(@"failed +0 +1 .*\n +cost +50 +100 +mean\n +rows +4 +6 (?s:.*)daily +results +1 +1\n +n +1 +100 ");
+        (await project.DeployAsync(2)).ShouldMatch(@"failed +0 +1 .*\n +cost +50 +100 +mean\n +rows +4 +6 (?s:.*)daily +results +1 +1\n +n +1 +100 (?s:.*)open windows");
     }
 
     [Fact]

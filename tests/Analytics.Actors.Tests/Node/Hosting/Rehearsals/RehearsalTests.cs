@@ -107,6 +107,18 @@ public sealed class RehearsalTests
     }
 
     [Fact]
+    public async Task A_long_timeout_of_a_later_station_rejects() =>
+        (await RehearseAsync(100, _ => "{}", station => station == 40 ? Lasting(150_000) with { Kind = CallOutcomeKind.Timeout } : "{}", nodes: 1))
+            .HasFailures.ShouldBeTrue();
+
+    [Fact]
+    public async Task Intermittent_new_failures_count_across_nodes()
+    {
+        var calls = 0;
+        (await RehearseAsync(222, _ => "{}", _ => ++calls % 10 == 0 ? Error : "{}", nodes: 3)).HasFailures.ShouldBeTrue();
+    }
+
+    [Fact]
     public async Task Calls_beyond_the_time_limit_need_consent() =>
         (await RehearseAsync(5, _ => "{}", _ => Lasting(600_000), nodes: 1)).Warnings.ShouldHaveSingleItem().ShouldContain("did not end within 4 minutes");
 

@@ -42,6 +42,35 @@ public sealed class RollbackByComparisonTests : IAsyncLifetime
         (await File.ReadAllTextAsync(project.Cluster.PathOf("good/modules/forecast.py"))).ShouldNotContain(line);
     }
 
+    [Theory]
+    [InlineData("state['last'] = 'text'", "makes forecast fail")]
+    [InlineData("is_rehearsal() or typo()", "has not worked, and forecast is suspended: NameError")]
+    public async Task Code_that_corrupts_its_state_or_fails_only_outside_a_rehearsal_is_rolled_back(string line, string cause)
+    {
+        project.WriteForecast(line);
+        await project.DeployAsync(0, "--no-rehearsal");
+        await project.SendAsync();
+        await project.SendAsync();
+        await project.Node.Log.WaitFor("ModuleRolledBack");
+        project.Node.Log.Of("ModuleRolledBack").ShouldHaveSingleItem().ShouldContain(cause);
+    }
+
+    [Fact]
+    public async Task The_earlier_outage_of_a_dependent_that_is_not_rehearsed_rolls_nothing_back()
+    {
+        project.Write("pipeline.json", Pipeline.Replace("\"dependsOn\"", "\"rehearse\": false, \"dependsOn\""));
+        project.Write("modules/plan.py", "def f(station_id, data): return {'limit': 1 / data['kw']}");
+        await project.DeployAsync(0, "--no-rehearsal");
+        for (var count = 0; count < 2; count++) await project.SendAsync(load: "0");
+        var running = project.Node.Host.Running!;
+        await project.Node.WaitUntilAsync("the outage", () => Task.FromResult(running.Calls!.Outages is [{ IsSuspended: true, ForMs: > 4_000 }]));
+        project.WriteForecast("result['model'] = 2");
+        await project.DeployAsync(0, "--no-rehearsal");
+        var before = running.Admin.Deployments.Rollback.Comparisons;
+        await project.Node.WaitUntilAsync("a review", () => Task.FromResult(running.Admin.Deployments.Rollback.Comparisons > before));
+        (await project.VersionAsync()).ShouldBe(4);
+    }
+
     [Fact]
     public async Task A_record_that_fails_with_both_versions_rolls_nothing_back()
     {
