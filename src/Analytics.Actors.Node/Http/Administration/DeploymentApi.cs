@@ -102,12 +102,12 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
 
     private async Task<JsonObject> RollBackAsync(HttpRequest request)
     {
-        var (version, author) = await CommandBody.ReadAsync(request, RollbackFormat, body =>
+        var (version, expected, author) = await CommandBody.ReadAsync(request, RollbackFormat, body =>
             body is not null && body["version"]?.GetValue<long>() is var number && number is not <= 0
-                ? (number, AuthorOf(request, body))
+                ? (number, body["expected"]?.GetValue<long>(), AuthorOf(request, body))
                 : throw CommandBody.Refused(RollbackFormat));
         var candidate = await Admin.Deployments.ForRollbackAsync(version, request.HttpContext.RequestAborted);
-        return await RunAsync(candidate, candidate.Current.Number, author, isRehearsal: false, request.HttpContext.RequestAborted);
+        return await RunAsync(candidate, expected ?? candidate.Current.Number, author, isRehearsal: false, request.HttpContext.RequestAborted);
     }
 
     private async Task<JsonObject> RunAsync(

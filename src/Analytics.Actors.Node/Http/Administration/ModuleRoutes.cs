@@ -14,6 +14,9 @@ internal sealed class ModuleRoutes(IModuleAccess node, IAdminAccess admin, NodeP
 {
     private const string Root = "/api/v1/modules";
 
+    // A reset loads every station that has a state.
+    private static readonly TimeSpan ResetLimit = TimeSpan.FromMinutes(10);
+
     public void Map(IEndpointRouteBuilder routes)
     {
         routes.MapPost($"{Root}/reload", (HttpRequest request) => RunOnAllAsync(request, $"{Root}/reload", ReloadAsync)).Needs(Right.Admin);
@@ -27,7 +30,7 @@ internal sealed class ModuleRoutes(IModuleAccess node, IAdminAccess admin, NodeP
             request, "The request body must be JSON, and its station a string", body => body?["station"]?.GetValue<string>());
         var station = given is null ? null : node.StationIdOf(given);
         request.Body.Position = 0;
-        var response = await CollectAsync(request, $"{Root}/reset-state", new JsonObject { ["station"] = station }, async (module, by) =>
+        var response = await CollectAsync(request, $"{Root}/reset-state", new JsonObject { ["station"] = station }, ResetLimit, async (module, by) =>
         {
             _ = NodeApi.ModuleOf(node, module, StatusCodes.Status404NotFound);
             var (count, shards, problem) = await (admin.Admin ?? throw RequestRefusedException.NodeIsStarting()).Stations.ResetStateAsync(module, station, by);
@@ -59,24 +62,25 @@ internal sealed class ModuleRoutes(IModuleAccess node, IAdminAccess admin, NodeP
     }
 
     private async Task<IResult> RunOnAllAsync(HttpRequest request, string path, Func<string, string, Task<JsonObject>> runHere) =>
-        JsonResponses.Json(await CollectAsync(request, path, [], runHere));
+        JsonResponses.Json(await CollectAsync(request, path, [], NodePeers.LoadLimit, runHere));
 
     /// <param name="body">Further fields of the request to the other nodes.</param>
-    private async Task<JsonObject> CollectAsync(HttpRequest request, string path, JsonObject body, Func<string, string, Task<JsonObject>> runHere)
+    private async Task<JsonObject> CollectAsync(
+        HttpRequest request, string path, JsonObject body, TimeSpan limit, Func<string, string, Task<JsonObject>> runHere)
     {
         var (module, by) = await CommandBody.ReadAsync(request, "module");
         List<JsonNode> done = [await runHere(module, by)];
         if (!ClusterRoutes.IsForNode(request))
         {
             (body["module"], body["by"]) = (module, by);
-            done.AddRange(await Task.WhenAll(peers.Running.Select(other => RunOnAsync(other.Node, path, body))));
+            done.AddRange(await Task.WhenAll(peers.Running.Select(other => RunOnAsync(other.Node, path, body, limit))));
         }
 
         return new JsonObject { ["module"] = module, ["by"] = by, ["nodes"] = new JsonArray([.. done]) };
     }
 
-    private async Task<JsonNode> RunOnAsync(string other, string path, JsonObject body) =>
-        await peers.SendAsync(other, HttpMethod.Post, path, body, NodePeers.LoadLimit, CancellationToken.None) switch
+    private async Task<JsonNode> RunOnAsync(string other, string path, JsonObject body, TimeSpan limit) =>
+        await peers.SendAsync(other, HttpMethod.Post, path, body, limit, CancellationToken.None) switch
         {
             { Status: StatusCodes.Status200OK } response => response.Body["nodes"]![0]!.DeepClone(),
             { Status: StatusCodes.Status404NotFound } =>

@@ -71,7 +71,7 @@ internal sealed class ConfigCommands(CliContext context)
             return view.ShowAsync(parse, async (node, stop) =>
             {
                 if (await node.PostAsync(PlanOnly, body, stop).ConfigureAwait(false) is not { } plan) return null;
-                await AnnounceLossAsync(view, parse, plan, parse.GetValue(yes), stop).ConfigureAwait(false);
+                await AnnounceLossAsync(view, parse, plan, body, parse.GetValue(yes), stop).ConfigureAwait(false);
                 var applied = await node.PostAsync($"{Root}/apply", body, stop).ConfigureAwait(false);
                 if (applied is not null && IsTrue(applied["applied"]))
                     applied["behind"] = await WaitForNodesAsync(node, (long)Number(applied["version"]), limit, stop).ConfigureAwait(false);
@@ -118,9 +118,13 @@ internal sealed class ConfigCommands(CliContext context)
     }
 
     /// <summary>Shows the destructive changes of a plan before it is applied, and asks in a terminal.</summary>
-    internal static Task AnnounceLossAsync(ApiView view, ParseResult parse, JsonNode plan, bool isConfirmed, CancellationToken cancellation) =>
-        !IsTrue(plan["refused"]) && plan["changes"]!.AsArray().Where(change => IsTrue(change!["destructive"])).ToList() is [_, ..] changes
-            ? view.AskOrWarnAsync(parse, isConfirmed, $"{string.Join('\n', changes.Select(DescribeChange))}.", cancellation) : Task.CompletedTask;
+    /// <param name="body">The request that applies the plan. It is bound to the version of the plan.</param>
+    internal static async Task AnnounceLossAsync(ApiView view, ParseResult parse, JsonNode plan, JsonObject body, bool isConfirmed, CancellationToken stop)
+    {
+        if (IsTrue(plan["refused"]) || plan["changes"]!.AsArray().Where(change => IsTrue(change!["destructive"])).ToList() is not [_, ..] changes) return;
+        body["expected"] ??= (long?)plan["current"];
+        await view.AskOrWarnAsync(parse, isConfirmed, $"{string.Join('\n', changes.Select(DescribeChange))}.", stop).ConfigureAwait(false);
+    }
 
     private static string DescribeChange(JsonNode? change) =>
         Visible($"{change!["what"]}: {change["change"]}: {change["effect"]}{(IsTrue(change["destructive"]) ? " (destructive)" : "")}");

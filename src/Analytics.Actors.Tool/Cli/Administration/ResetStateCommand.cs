@@ -14,7 +14,7 @@ internal static class ResetStateCommand
         var station = new Option<string?>("--station") { Description = "Reset only this station. [default: all stations]", HelpName = "ID" };
         var (by, yes) = (NodeClient.By("Operator name to record in the event log."), ApiView.YesOption());
         var command = new Command("reset-state", "Delete the private state of a module. Windows and results are kept.") { name, station, by, yes };
-        var view = new ApiView(context, command, isWatched: false, TimeSpan.FromMinutes(10));
+        var view = new ApiView(context, command, isWatched: false, TimeSpan.FromMinutes(21));
         command.SetAction(async (parse, cancellation) =>
         {
             var (module, id) = (parse.GetValue(name), parse.GetValue(station));
@@ -31,6 +31,7 @@ internal static class ResetStateCommand
               analytics modules reset-state plan --station 4403001 --yes
 
             Waiting calls receive an empty state, and running calls are repeated with it. The exit code is 1 if a state may be left.
+            Dead letters keep their copy of the state, so restore their results with "analytics recompute --deployed" instead of a replay.
             """);
         return command;
     }
@@ -40,7 +41,7 @@ internal static class ResetStateCommand
         var nodes = response["nodes"]!.AsArray();
         var stations = ReportFormat.Count((long)nodes.Sum(node => Number(node!["stations"])), "station");
         var done = $"Reset the private state of {response["module"]} for {stations}.";
-        if (IsTrue(response["complete"])) return done;
+        if (IsTrue(response["complete"])) return $"{done}\nFailed calls keep their copy of the old state. Recompute and discard them instead of a replay.";
         var problems = nodes.Where(node => node!["problem"] is not null).Select(node => Visible($"{node!["node"]}: {node["problem"]}"));
         return $"{done} The reset is incomplete.\n{string.Join('\n', problems.DefaultIfEmpty("A shard has no owner. Repeat the command after the failover."))}";
     }

@@ -40,7 +40,8 @@ internal static class CodeDownload
               analytics modules download
               analytics modules download 7 --out good
 
-            The caller needs the right "deploy". The folder gets pipeline.json and the folder "modules", so you can deploy it again.
+            The caller needs the right "deploy". The folder gets pipeline.json and the folder "modules". After an automatic rollback, modules
+            that run the code of another deployment get the folder "modules-2".
             """);
         return command;
     }
@@ -63,7 +64,7 @@ internal static class CodeDownload
     }
 
     private static string DescribeParts(Dictionary<string, string?> places) => places.Values.Distinct().Count() == 1 ? ""
-        : " After an automatic rollback, its modules run the code of several deployments:"
+        : " After an automatic rollback, its code is in several places. Merge them into \"modules\" before you deploy the folder:"
         + string.Concat(places.GroupBy(place => place.Value, place => place.Key)
             .Select(modules => $"\n  {modules.Key ?? "the folders of the nodes"}: {string.Join(", ", modules)}"));
 

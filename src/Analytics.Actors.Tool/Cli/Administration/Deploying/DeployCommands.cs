@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
 using Analytics.Actors.Node.Http;
+using Analytics.Actors.Node.Http.Administration;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Modules.Archives;
 using Analytics.Actors.Tool.Authoring;
@@ -20,8 +21,7 @@ internal sealed class DeployCommands
     private const string Root = "/api/v1/modules";
     private const long LargeBytes = 10 << 20;
 
-    // The nodes read the archive from the store and load it within this time.
-    private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(3), UploadTimeout = TimeSpan.FromHours(1);
+    private static readonly TimeSpan RequestTimeout = NodeRehearsals.Limit + TimeSpan.FromMinutes(1), UploadTimeout = TimeSpan.FromHours(1);
 
     private readonly CliContext context;
     private readonly ApiView view;
@@ -82,7 +82,7 @@ internal sealed class DeployCommands
         return command;
     }
 
-    private static FileStream Pack(string file, TextWriter error)
+    private static FileStream Pack(string file, bool isDryRun, TextWriter error)
     {
         var archive = TemporaryFile.Create();
         try
@@ -90,7 +90,8 @@ internal sealed class DeployCommands
             // The result must not depend on the current directory, whose default configuration may name the shipped modules.
             var folders = CodeOptions.Beside(file).Folders.Union(NodeConfiguration.CodeFor(file).Folders.Except([CodeFinder.Shipped]));
             var files = DeployedFiles.Of(InputFiles.Pipeline(file), new CodeOptions { Folders = [.. folders] });
-            if (files.Count == 0)
+            // A dry run can rehearse new settings of the shipped modules.
+            if (files.Count == 0 && !isDryRun)
                 throw new BadArgumentsException($"No module in {file} has code of its own. To apply the file, run \"analytics config apply\".");
             if (files.Values.Sum(one => one.Length) is > LargeBytes and <= CodeArchive.BytesMax and var bytes)
                 error.WriteLine($"Packing and uploading {ArchiveUpload.Size(bytes)}.");
@@ -135,7 +136,7 @@ internal sealed class DeployCommands
         var error = parse.InvocationConfiguration.Error;
         var text = InputFiles.PipelineText(file);
         JsonNode? uploaded;
-        await using (var archive = Pack(file, error))
+        await using (var archive = Pack(file, review.IsDryRun(parse), error))
         {
             using var http = NodeClient.Connect(parse, UploadTimeout);
             var progress = new ProgressLine(error, context.IsRedrawn, context.Time, lineInterval: TimeSpan.FromSeconds(2));
@@ -151,14 +152,14 @@ internal sealed class DeployCommands
         {
             var begunAt = context.Time.GetTimestamp();
             if (await node.GetAsync(DeploymentWatch.Route, cancellation).ConfigureAwait(false) is not { } state
-                || await review.RehearseAsync(parse, state, body, cancellation).ConfigureAwait(false) is not { } plan)
+                || await review.RehearseAsync(parse, node, state, body, cancellation).ConfigureAwait(false) is not { } plan)
                 return ExitCodeAfterFailure(node);
             var report = plan["rehearsal"] is { } rehearsal ? ApiJson.Read<RehearsalReport>(rehearsal) : null;
             // The plan or the code was refused, or nothing has changed.
             if (report is null && plan["applied"] is not null)
                 return await FinishAsync(parse, plan, Describe(plan, size), ExitCodeOf(plan)).ConfigureAwait(false);
-            await PrintAsync(parse, PlanLines(plan)).ConfigureAwait(false);
-            if (report is not null) await PrintAsync(parse, RehearsalText.Describe(report, context.Time.GetElapsedTime(begunAt))).ConfigureAwait(false);
+            var findings = PlanLines(plan).Concat(report is null ? [] : RehearsalText.Describe(report, context.Time.GetElapsedTime(begunAt)));
+            await PrintAsync(parse, findings, precedesDecision: true).ConfigureAwait(false);
             if (await review.DecideAsync(parse, plan, report ?? new(), body, parse.GetValue(yes), cancellation).ConfigureAwait(false) is var (line, exitCode))
             {
                 (plan["applied"], plan["refused"]) = (false, exitCode != CommandRoot.Done);
@@ -180,11 +181,12 @@ internal sealed class DeployCommands
     private async Task<int> RollBackAsync(ParseResult parse, long? version, CancellationToken cancellation)
     {
         using var http = NodeClient.Connect(parse, ApiView.LoadTimeout);
+        var body = new JsonObject { ["version"] = version };
         // A node of release 0.8 lacks this route, and the rollback itself reports any other failure.
         var path = FormattableString.Invariant($"{Root}/rollback{(version is null ? "" : "?version=")}{version}");
         if (await new NodeClient(http, TextWriter.Null).GetAsync(path, cancellation).ConfigureAwait(false) is { } plan)
-            await ConfigCommands.AnnounceLossAsync(view, parse, plan, parse.GetValue(yes), cancellation).ConfigureAwait(false);
-        return await SwitchAsync(parse, "rollback", new JsonObject { ["version"] = version }, "", null, cancellation).ConfigureAwait(false);
+            await ConfigCommands.AnnounceLossAsync(view, parse, plan, body, parse.GetValue(yes), cancellation).ConfigureAwait(false);
+        return await SwitchAsync(parse, "rollback", body, "", null, cancellation).ConfigureAwait(false);
     }
 
     /// <param name="plan">The plan that has been printed, with its rehearsal.</param>
@@ -229,10 +231,11 @@ internal sealed class DeployCommands
         }
     }
 
-    private async Task PrintAsync(ParseResult parse, IEnumerable<string> lines)
+    /// <param name="precedesDecision">True for lines that the user must see before the JSON, which comes last.</param>
+    private async Task PrintAsync(ParseResult parse, IEnumerable<string> lines, bool precedesDecision = false)
     {
-        if (view.AsJson(parse)) return;
-        foreach (var line in lines) await parse.InvocationConfiguration.Output.WriteLineAsync(view.Fit(line)).ConfigureAwait(false);
-        await parse.InvocationConfiguration.Output.FlushAsync().ConfigureAwait(false);
+        var writer = !view.AsJson(parse) ? parse.InvocationConfiguration.Output : precedesDecision ? parse.InvocationConfiguration.Error : TextWriter.Null;
+        foreach (var line in lines) await writer.WriteLineAsync(view.Fit(line)).ConfigureAwait(false);
+        await writer.FlushAsync().ConfigureAwait(false);
     }
 }

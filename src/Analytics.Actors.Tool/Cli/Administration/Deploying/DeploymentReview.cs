@@ -4,7 +4,6 @@ using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting.Rehearsals;
 using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
 using Analytics.Actors.Node.Http;
-using Analytics.Actors.Node.Http.Administration;
 using Analytics.Actors.Tool.Terminal;
 using static Analytics.Actors.Tool.Terminal.Tables;
 
@@ -13,7 +12,7 @@ namespace Analytics.Actors.Tool.Cli.Administration.Deploying;
 /// <summary>The steps of <c>modules deploy</c> that change nothing: the rehearsal, and the decision whether to deploy.</summary>
 internal sealed class DeploymentReview
 {
-    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1), PollTimeout = TimeSpan.FromSeconds(10);
 
     private readonly CliContext context;
     private readonly ApiView view;
@@ -32,6 +31,8 @@ internal sealed class DeploymentReview
         foreach (var option in (Option[])[strict, dryRun, skip, accept]) command.Add(option);
     }
 
+    public bool IsDryRun(ParseResult parse) => parse.GetValue(dryRun);
+
     public void CheckOptions(ParseResult parse)
     {
         if (parse.GetValue(skip) && Array.Find([dryRun, accept], parse.GetValue) is { } other)
@@ -40,19 +41,23 @@ internal sealed class DeploymentReview
 
     /// <summary>Returns the plan with its rehearsal, or null after a failure, which has been reported.</summary>
     /// <param name="state">The response of <see cref="DeploymentWatch.Route"/>.</param>
-    public async Task<JsonNode?> RehearseAsync(ParseResult parse, JsonNode state, JsonObject body, CancellationToken cancellation)
+    public async Task<JsonNode?> RehearseAsync(ParseResult parse, NodeClient client, JsonNode state, JsonObject body, CancellationToken cancellation)
     {
         var error = parse.InvocationConfiguration.Error;
-        using var http = NodeClient.Connect(parse, NodeRehearsals.Limit + TimeSpan.FromMinutes(1));
+        using var http = NodeClient.Connect(parse, PollTimeout);
         if (state["nodes"]![0]!["rehearsals"] is null)
         {
             const string Earlier = "The node at this address runs release 0.8, which has no rehearsals.";
             if (parse.GetValue(dryRun)) throw new BadArgumentsException($"--dry-run: {Earlier}");
-            return new JsonObject { ["rehearsal"] = parse.GetValue(skip) ? null : ApiJson.ToObject(new RehearsalReport { NotCompared = [Earlier] }) };
+            if (await client.PostAsync(ConfigCommands.PlanOnly, body, cancellation).ConfigureAwait(false) is not { } changes) return null;
+            // That release checks the new pipeline with the old code.
+            (changes["refusals"], changes["warnings"]) = (new JsonArray(), new JsonArray());
+            if (!parse.GetValue(skip)) changes["rehearsal"] = ApiJson.ToObject(new RehearsalReport { NotCompared = [Earlier] });
+            return changes;
         }
 
         var path = parse.GetValue(skip) ? ConfigCommands.PlanOnly : "/api/v1/modules/rehearse";
-        var response = new NodeClient(http, error).PostAsync(path, body, cancellation);
+        var response = client.PostAsync(path, body, cancellation);
         var progress = new ProgressLine(error, context.IsRedrawn, context.Time);
         // A node that has finished no longer reports its progress.
         Dictionary<string, RehearsalProgress> nodes = [];
@@ -71,6 +76,7 @@ internal sealed class DeploymentReview
 
         progress.Clear();
         if (await response.ConfigureAwait(false) is { } plan) return plan;
+        if (client.WasRefused) return null;
         await error.WriteLineAsync("Nothing was deployed. If a node has stopped, check in its log whether the new code was the cause.").ConfigureAwait(false);
         return null;
     }

@@ -178,7 +178,7 @@ public sealed class DeploymentTests : IAsyncLifetime
         foreach (var wrong in (string[][])[["typo"], ["m", "--station", "S99"], ["m", "--station", ""]]) (await ResetAsync([.. wrong, "--yes"])).Code.ShouldNotBe(0);
         ((await ResetAsync("other", "--yes")).Code, States()).ShouldBe((0, 8));
         ((await ResetAsync("m", "--station", "S3", "--yes")).Code, States()).ShouldBe((0, 7));
-        ((await ResetAsync("m", "--yes")).Output, States()).ShouldBe(("Reset the private state of m for 7 stations.\n", 0));
+        ((await ResetAsync("m", "--yes")).Lines[0], States()).ShouldBe(("Reset the private state of m for 7 stations.", 0));
 
         await cluster.DeployAsync("bad", "state['n'] = 'text'; return {}");
         await cluster.SendAsync();
