@@ -6,7 +6,7 @@ namespace Analytics.Actors.Core.Outputs;
 
 /// <summary>The versions of an upload. Headers carry them, because a batch handler can replace the whole value of the upload.</summary>
 /// <param name="Module">The upload's field <c>version</c>, or null if it is unknown.</param>
-/// <param name="Pipeline">The upload's field <c>pipeline_version</c>, which also identifies the code of the dependencies and of the handler.</param>
+/// <param name="Pipeline">The upload's field <c>pipeline_version</c>, which also identifies the code of the dependencies.</param>
 internal readonly record struct UploadVersion(string? Module, long? Pipeline)
 {
     public KeyValuePair<string, string> ModuleHeader => new(Header.Version, Module ?? "");

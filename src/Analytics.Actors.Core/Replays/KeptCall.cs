@@ -26,10 +26,10 @@ internal sealed class KeptCall
         foreach (var dependency in State.Call?.FailedDependencies ?? [])
         {
             InputObstacle ??= CallDetails.ParseIds(dependency.DeadLetters) is [var id, ..] ? FillIn(dependency.Topic, causes.GetValueOrDefault(id))
-                : "The call was skipped while an earlier call of its dependency hung. Use analytics recompute.";
+                : "The call was skipped while an earlier call of its dependency hung. Use analytics recompute --deployed.";
         }
 
-        if (State.Call is null) InputObstacle = "The inputs of these calls have exceeded deadLetters.bytesPerModule. Use analytics recompute.";
+        if (State.Call is null) InputObstacle = "The inputs of these calls have exceeded deadLetters.bytesPerModule. Use analytics recompute --deployed.";
     }
 
     public DeadLetter DeadLetter { get; }
@@ -96,7 +96,7 @@ internal sealed class KeptCall
     private string? FillIn(string topic, StoredDeadLetter? cause)
     {
         if (cause is null or { State: DeadLetterState.Discarded } or { DeadLetter.Reason.Code: DeadLetter.CallsDropped })
-            return "The call depends on a failed call that was discarded, dropped or has expired. Use analytics recompute.";
+            return "The call depends on a failed call that was discarded, dropped or has expired. Use analytics recompute --deployed.";
         var details = cause.DeadLetter.Call!;
         if (cause.State == DeadLetterState.Open) return $"The call depends on a call of module {details.Module} that has not been replayed successfully.";
         for (var index = 0; index < State.Call.Topics.Count && !details.Output.IsEmpty; index++)

@@ -88,10 +88,11 @@ internal sealed class ReplayUploads(ModuleConfiguration module, ShardOutputs out
         foreach (var call in succeeded) results.Add(KeyValuePair.Create(call.DeadLetter.Station, call.Outcome.Json));
         var count = results.Count + failed.Count;
         var revision = new BatchRevision(ReserveRevisions(count), IsComplete: false);
+        var provenance = ProvenanceOf(succeeded, recordMs);
         var value = UploadWriter.Batch(
-            batchId, module.Name, module.UploadFormat, results, count, failed, default, revision.Number, ProvenanceOf(succeeded, recordMs),
+            batchId, module.Name, module.UploadFormat, results, count, failed, default, revision.Number, provenance,
             succeeded.Max(call => call.TimeMs), isComplete: module.Handler is null ? null : false);
-        if (module.Handler is null) new BatchUpload(module.OutputTopic, batchId, value, revision, UploadVersion.Read(value), default).Send(outputs, nowMs);
+        if (module.Handler is null) new BatchUpload(module.OutputTopic, batchId, value, revision, UploadVersion.Of(provenance), default).Send(outputs, nowMs);
         else handlers.Add(module.OutputTopic, value, null, nowMs);
     }
 

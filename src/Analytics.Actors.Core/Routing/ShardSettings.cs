@@ -11,7 +11,7 @@ internal sealed record ShardSettings
     public const int BrokerDefaultBytes = 1_000_000;
 
     // The bytes that Kafka adds to a record that is alone in its batch, including the names of our headers and an origin.
-    private const int BatchOverheadBytes = 512;
+    private const int BatchOverheadBytes = 560;
 
     public required PipelineConfiguration Pipeline { get; init; }
 

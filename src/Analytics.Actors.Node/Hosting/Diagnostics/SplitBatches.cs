@@ -49,7 +49,7 @@ internal sealed class SplitBatches(TimeProvider time)
             + $"batch.deadline. Run: analytics station {CommandText.Quote(subject)} why",
         SplitCause.StalledShard => $"The shard of station {subject} had no owner or made no progress for batch.retention. Run: analytics sources",
         SplitCause.SkippedRecord => $"The shard of station {subject} skipped the record after a gap or a change of its position. "
-            + "To restore the results, use analytics recompute.",
+            + "To restore the results, use analytics recompute --deployed.",
         SplitCause.Size => $"The upload exceeded maxRecordBytes or the max.message.bytes of {subject}. "
             + "Return smaller results, or raise the topic's limit if it is the lower one.",
         _ => "The module was removed.",

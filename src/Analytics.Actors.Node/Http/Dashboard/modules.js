@@ -41,8 +41,8 @@ export async function module([name]) {
       failed.length > 0 && card("Failed calls", "stations whose latest call ended with an error", table([["Station"], ["Completed"], ["Attempts", "n"], ["Error"]],
         failed.map(one => [stationLink(one.station), [since(one.time, now), "word"], count(one.attempt), h("pre", null, one.reason)]))),
       raised.length > 0 && card("Tracebacks", "most recent first", raised.map(line =>
-        h("details", { "data-key": line.number, open: line === raised[0] && !firstVersionAfter(line.time) }, h("summary", null, `${clock(line.time)} on ${line.node}`,
-          firstVersionAfter(line.time) && `, before version ${firstVersionAfter(line.time)} was deployed`), h("pre", null, line.message.slice(said.length))))),
+        h("details", { "data-key": line.number, open: line === raised[0] && !firstVersionAfter(line.time, name) }, h("summary", null, `${clock(line.time)} on ${line.node}`,
+          firstVersionAfter(line.time, name) && `, before version ${firstVersionAfter(line.time, name)} was deployed`), h("pre", null, line.message.slice(said.length))))),
       moduleScores(shown),
       card("Results", "the latest result per station", resultsTable(newest, now)),
       card("Slowest calls", "among the latest call of each station", table([["Station"], ["Duration", "n"], ["Completed"]], slowest.map(one => [stationLink(one.station), took(one), [since(one.time, now), "word"]]), "No recent calls.")),
