@@ -12,6 +12,8 @@ public partial class InvariantTests
         "determinism",
         // The simulator injects no exceptions into Core.
         "contained-exceptions",
+        // A rehearsal only reads the store, and sends no message to Core. DeploymentOnKafkaTests checks it under traffic.
+        "rehearsal-changes-nothing",
         // The simulator sets clocks back, but no checker measures the resulting delay of a timer.
         "clock-setback",
     ];

@@ -79,7 +79,7 @@ public class BatchTests
             """{"station_id":"S1","module":"m","output":{"x":1},"timestamp":1763000000,"version":null,"pipeline_version":0,"record_timestamp":1763000000}""");
         var entry = node.Logs("MODULE-OUTPUT-M").ShouldHaveSingleItem();
         entry.Key.ShouldBe("S1"u8.ToArray());
-        entry.Headers.Select(header => header.Key).ShouldBe([Header.Origin]);
+        entry.Headers.Select(header => header.Key).ShouldBe([Header.Origin, Header.Version, Header.PipelineVersion]);
         node.Log(Group + ".batch-results").ShouldBeEmpty();
     }
 

@@ -29,7 +29,7 @@ public class HandlerCallTests
             """{"batch_id":"METERS:0:0","module":"m","results":[{"kw":7,"station_id":"D"},{"kw":7,"station_id":"A"}],"""
             + "\"failed\":[\"B\"],\"missing\":[\"C\"],\"expected_count\":4,\"revision\":1,\"version\":null}");
         Encoding.UTF8.GetString(record.Key!).ShouldBe(First);
-        record.Headers.Select(header => header.Value).ShouldBe(["c0decafe0123.0.0.0", First, "1", "true", Trace]);
+        record.Headers.Select(header => header.Value).ShouldBe(["c0decafe0123.0.0.0", First, "1", "true", "", "0", Trace]);
         node.HandlerCalls().ShouldHaveSingleItem().Call.TraceParents.ShouldBe([Trace]);
         node.HandlerRows().ShouldBeEmpty();
     }

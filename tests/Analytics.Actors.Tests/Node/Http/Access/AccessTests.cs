@@ -28,7 +28,8 @@ public sealed class AccessTests : IDisposable
     // These routes only read, but their input is too long for a query string.
     private static readonly string[] ReadByPost = ["/api/v1/config/plan"];
 
-    private static readonly string[] DeployRoutes = ["/api/v1/modules/archives", "/api/v1/modules/deploy", "/api/v1/modules/rollback"];
+    private static readonly string[] DeployRoutes =
+        [.. ((string[])["archives", "archives/1-1", "code", "rehearse", "deploy", "rollback"]).Select(route => $"/api/v1/modules/{route}")];
 
     private readonly DirectoryInfo folder = Directory.CreateTempSubdirectory("access-");
     private readonly TestAuthority authority;
@@ -77,7 +78,7 @@ public sealed class AccessTests : IDisposable
                 route.Metadata.GetMetadata<RequiredRight>()
                     .ShouldNotBeNull($"{method} {path} says nothing of the right that it needs: add .Needs(Right.Read) or .Needs(Right.Admin)");
                 var needed = OpenRoutes.Contains(path) || path.EndsWith(".js", StringComparison.Ordinal) ? (Right?)null : method == "GET" || ReadByPost.Contains(path) ? Right.Read : Right.Admin;
-                if (DeployRoutes.Contains(path) || (path == "/api/v1/modules/prepare" && name != "the cluster's token")) needed = Right.Deploy;
+                if (DeployRoutes.Contains(path) || (path is "/api/v1/modules/prepare" or "/api/v1/modules/compare" && name != "the cluster's token")) needed = Right.Deploy;
                 var what = $"{method} {path} by {name}";
                 var isAllowed = needed is null || right >= needed;
                 using var response = await SendAsync(http, node.Server.Address!, method, path, "{}");
