@@ -61,7 +61,9 @@ public sealed class RollbackByComparisonTests : IAsyncLifetime
         project.Write("pipeline.json", Pipeline.Replace("\"dependsOn\"", "\"rehearse\": false, \"dependsOn\""));
         project.Write("modules/plan.py", "def f(station_id, data): return {'limit': 1 / data['kw']}");
         await project.DeployAsync(0, "--no-rehearsal");
-        for (var count = 0; count < 2; count++) await project.SendAsync(load: "0");
+        await project.SendAsync(load: "0");
+        await project.UploadsAsync("plan", 2);
+        await project.SendAsync(load: "0");
         var running = project.Node.Host.Running!;
         await project.Node.WaitUntilAsync("the outage", () => Task.FromResult(running.Calls!.Outages is [{ IsSuspended: true, ForMs: > 4_000 }]));
         project.WriteForecast("result['model'] = 2");
