@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import sys
-from typing import Dict, Iterable
+from typing import Dict, Iterable, List
 
 VARIABLE = "ANALYTICS_REHEARSAL"
 
@@ -23,7 +23,7 @@ def library_versions(named: Iterable[str], folder: str) -> Dict[str, str]:
     standard = sysconfig.get_paths()["stdlib"]
     named = set(named)
     # Python 3.9 lacks this function.
-    distributions = getattr(metadata, "packages_distributions", dict)() if named else {}
+    distributions: Dict[str, List[str]] = getattr(metadata, "packages_distributions", dict)() if named else {}
     found: Dict[str, str] = {}
     for name in sorted(named.union(name for name in list(sys.modules) if "." not in name) - {__package__}):
         attributes = getattr(sys.modules.get(name), "__dict__", {})

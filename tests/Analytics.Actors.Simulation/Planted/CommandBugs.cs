@@ -25,6 +25,7 @@ internal static class CommandBugs
     // The call that runs during a reset writes its state back.
     private static PlantedBug StateReturns() => new("reset-state-returns", "commands-once: no call that has seen a deleted private state has an outcome")
     {
+        FavorFaults = faults => faults with { CommandEveryMs = 150 },
         OnMessage = (process, message) =>
         {
             if (message is CallReturned(var call, _, _) && process.Executors.Find(call.Shard) is { } shard && shard.Calls.TryFind(call.Trigger, out var trigger))

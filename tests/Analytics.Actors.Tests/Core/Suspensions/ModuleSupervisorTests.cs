@@ -101,6 +101,17 @@ public class ModuleSupervisorTests
     }
 
     [Fact]
+    public void The_result_of_a_probe_is_not_reused_for_another_private_state()
+    {
+        bench.Fail("a", "b", "c");
+        var held = bench.NewCall("a");
+        var input = new ModuleInput("a", held.Input.TimeMs, [], held.Input.Quality) { State = """{"n":1}"""u8.ToArray() };
+        (bench.Offer, bench.ProbeOutcome) = (_ => held with { Input = input }, Result("{}"));
+        bench.Advance(3_000);
+        (bench.Supervisor["m"].Admit(held with { Input = input }), bench.Supervisor["m"].Admit(held)).ShouldBe((false, true));
+    }
+
+    [Fact]
     public void A_control_call_that_never_starts_suspends_the_module()
     {
         bench.End(bench.Begin("good"), Result("{}"));

@@ -4,7 +4,6 @@ using Analytics.Actors.Node.Hosting.Rehearsals;
 using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
 using Analytics.Actors.Node.Http;
 using Analytics.Actors.Tool.Cli.Administration.Deploying;
-using Microsoft.Extensions.Time.Testing;
 
 namespace Analytics.Actors.Tests.Node.Hosting.Rehearsals;
 
