@@ -23,11 +23,13 @@ internal sealed class Rehearsal(IRehearsedVersion current, IRehearsedVersion nex
     private static readonly TimeSpan AddingTime = TimeSpan.FromMinutes(1), ChunkTime = TimeSpan.FromSeconds(2), SlowTime = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan YieldInterval = TimeSpan.FromMilliseconds(50);
 
-    private readonly OrderedDictionary<string, ModuleComparison> modules = new(
-        next.Modules.Select(name => KeyValuePair.Create(name, new ModuleComparison(name, changed.Contains(name), current.Modules.Contains(name)))));
+    private readonly OrderedDictionary<string, ModuleComparison> modules = new(next.Modules.Select(name =>
+        KeyValuePair.Create(name, new ModuleComparison(name, changed.Contains(name), current.Modules.Contains(name)) { Grouped = next.HasGroups })));
 
     private readonly Dictionary<Difference, Evidence> differences = [];
+    private readonly Dictionary<string, List<StoredStation>> groupOf = [];
     private readonly long startedAt = time.GetTimestamp();
+    private readonly HashSet<string> worked = [];
     private TimeSpan timedOut;
 
     /// <summary>True if a live call has already failed for each station, so that one call of each version suffices.</summary>
@@ -57,7 +59,8 @@ internal sealed class Rehearsal(IRehearsedVersion current, IRehearsedVersion nex
                 await CompareAsync(await read(stations.Skip(first).Take(size), stop.Token).ConfigureAwait(false), stop.Token).ConfigureAwait(false);
                 first += size;
                 // Large chunks fill vectorized groups and overlap the retry delays. Small chunks keep a slow model within the time.
-                size = Math.Clamp(time.GetElapsedTime(chunkAt) < ChunkTime ? 2 * size : size / 2, 1, ChunkMax);
+                var took = time.GetElapsedTime(chunkAt);
+                size = Math.Clamp(took >= ChunkTime ? size / 2 : next.HasGroups && took < ChunkTime / 4 ? 16 * size : 2 * size, 1, ChunkMax);
             }
 
             await ConfirmAsync(stop.Token).ConfigureAwait(false);
@@ -72,6 +75,8 @@ internal sealed class Rehearsal(IRehearsedVersion current, IRehearsedVersion nex
             // A difference that there was no time to repeat counts, except the failure of a flaky module.
             var isConfirmed = evidence.ConfirmedBy is not null
                 || (!evidence.HasVanished && (difference.Kind != Difference.Failure || modules[difference.Module].Repaired == 0));
+            if (!isConfirmed && difference.Kind == Difference.Failure && !worked.Contains(difference.Module))
+                warnings.Add($"The new version of {difference.Module} has never succeeded, and the current version failed during the repetition. Try again.");
             modules[difference.Module].Differences.Add(
                 new(difference.Kind, difference.Field, evidence.Stations, evidence.ConfirmedBy ?? evidence.Examples[0].Id, isConfirmed));
         }
@@ -103,6 +108,7 @@ internal sealed class Rehearsal(IRehearsedVersion current, IRehearsedVersion nex
             if (task.IsCanceled) continue;
             var (station, pairs) = await task.ConfigureAwait(false);
             Stations++;
+            if (next.HasGroups) groupOf[station.Id] = chunk;
             foreach (var pair in pairs.Values) Add(station, pair);
             // Each further station that hangs would cost another timeout.
             if (IsLate && pairs.Values.Any(pair => pair.New.IsSlow || pair.Current?.IsSlow == true)) await stop.CancelAsync().ConfigureAwait(false);
@@ -125,6 +131,7 @@ internal sealed class Rehearsal(IRehearsedVersion current, IRehearsedVersion nex
     {
         var module = modules[pair.Module];
         module.Add(station.Id, pair);
+        if (pair.New.HasSucceeded) worked.Add(pair.Module);
         if (pair is { IsNewFailure: true, New.Failure: { Kind: CallOutcomeKind.Timeout, DurationMs: var ms } }) timedOut += TimeSpan.FromMilliseconds(ms);
         foreach (var difference in pair.FindDifferences().Where(found => found.Field.Length == 0 || module.Fields.ContainsKey(found.Field)))
         {
@@ -154,10 +161,11 @@ internal sealed class Rehearsal(IRehearsedVersion current, IRehearsedVersion nex
         {
             // A service with a rate limit rejects the second caller, so the order varies without a period.
             var isSwapped = BitOperations.PopCount(repetition) % 2 == 1;
-            var first = await (isSwapped ? next : current).RunAsync(station, RoundsOf(station), false, cancellation).ConfigureAwait(false);
-            var second = await (isSwapped ? current : next).RunAsync(station, RoundsOf(station), false, cancellation).ConfigureAwait(false);
+            var first = await RunAgainAsync(isSwapped ? next : current, station, cancellation).ConfigureAwait(false);
+            var second = await RunAgainAsync(isSwapped ? current : next, station, cancellation).ConfigureAwait(false);
             var pairs = isSwapped ? PairsOf(second, first) : PairsOf(first, second);
             var found = pairs.Values.SelectMany(pair => pair.FindDifferences()).ToHashSet();
+            worked.UnionWith(pairs.Values.Where(pair => pair.New.HasSucceeded).Select(pair => pair.Module));
             var isSlow = time.GetElapsedTime(begunAt) >= SlowTime;
             open.RemoveAll(difference =>
             {
@@ -171,6 +179,12 @@ internal sealed class Rehearsal(IRehearsedVersion current, IRehearsedVersion nex
                 return true;
             });
         }
+    }
+
+    private async Task<Dictionary<string, ModuleRun>> RunAgainAsync(IRehearsedVersion version, StoredStation station, CancellationToken cancellation)
+    {
+        var group = groupOf.GetValueOrDefault(station.Id, []).Where(other => other.Id != station.Id).Prepend(station);
+        return (await Task.WhenAll(group.Select(one => version.RunAsync(one, RoundsOf(station), false, cancellation))).ConfigureAwait(false))[0];
     }
 
     private static Dictionary<string, RunPair> PairsOf(Dictionary<string, ModuleRun> before, Dictionary<string, ModuleRun> after) =>

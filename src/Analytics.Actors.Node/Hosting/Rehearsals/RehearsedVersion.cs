@@ -16,6 +16,9 @@ internal interface IRehearsedVersion
     /// <summary>The modules that are called, in dependency order.</summary>
     IReadOnlyList<string> Modules { get; }
 
+    /// <summary>True if a module is vectorized, so that the result of a station can depend on the stations that run with it.</summary>
+    bool HasGroups { get; }
+
     /// <param name="rounds">How often each module is called. A call gets the private state of the previous one.</param>
     /// <param name="delaysRetries">False to retry a failed attempt at once.</param>
     Task<Dictionary<string, ModuleRun>> RunAsync(StoredStation station, int rounds, bool delaysRetries, CancellationToken cancellation);
@@ -38,6 +41,7 @@ internal sealed class RehearsedVersion : IRehearsedVersion, IAsyncDisposable
     private readonly ModulePool pool;
     private readonly HashSet<RenewableModule> instances = [];
     private readonly Dictionary<string, SemaphoreSlim> slots = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, GroupCollector> groups = new(StringComparer.Ordinal);
     private Dictionary<string, IModule> code = [];
 
     /// <param name="isRunning">True for the version that the node runs. The files in the node's folders may have changed since it was loaded.</param>
@@ -55,6 +59,8 @@ internal sealed class RehearsedVersion : IRehearsedVersion, IAsyncDisposable
     }
 
     public IReadOnlyList<string> Modules { get; private set; } = [];
+
+    public bool HasGroups => Modules.Any(groups.ContainsKey);
 
     public IEnumerable<LibraryVersion> Libraries =>
         from module in Modules
@@ -86,7 +92,8 @@ internal sealed class RehearsedVersion : IRehearsedVersion, IAsyncDisposable
         foreach (var module in declared.Values)
         {
             var (processes, threads, _) = LimitsOf(module.Pool);
-            slots.TryAdd(module.Name, new SemaphoreSlim(processes * threads * Math.Clamp(module.MaxStations, 1, StoredStations.SampleMax)));
+            if (module.MaxStations > 0) groups.TryAdd(module.Name, new GroupCollector(pool));
+            else slots.TryAdd(module.Name, new SemaphoreSlim(processes * threads));
             if (module is { SharesSettings: true, Handler: { } handler } && SharedSettings.Check(code[module.Name], code[handler.Name]) is { } unused)
                 problems.Add((module.Name, unused));
         }
@@ -147,6 +154,8 @@ internal sealed class RehearsedVersion : IRehearsedVersion, IAsyncDisposable
         for (var attempt = 1; input is not null; attempt++)
         {
             var outcome = await AttemptAsync(new ModuleCall(default, module, input) { Order = CallOrder.Replay }, cancellation).ConfigureAwait(false);
+            if (outcome.Json.Length > node.Options.MaxRecordBytes)
+                return new CallOutcome(CallOutcomeKind.Error, default, $"the result is {outcome.Json.Length} bytes, which exceeds maxRecordBytes");
             if (!AttemptPolicy.IsRetried(module, attempt, outcome)) return outcome;
             var delayMs = delaysRetries ? Math.Min(RetryDelayMaxMs, AttemptPolicy.RetryDelayMs(module, attempt, Random.Shared.NextDouble())) : 0;
             await Task.Delay(TimeSpan.FromMilliseconds(delayMs), cancellation).ConfigureAwait(false);
@@ -157,12 +166,11 @@ internal sealed class RehearsedVersion : IRehearsedVersion, IAsyncDisposable
 
     private async Task<CallOutcome> AttemptAsync(ModuleCall call, CancellationToken cancellation)
     {
+        if (groups.TryGetValue(call.Module.Name, out var collector)) return await collector.RunAsync(call, cancellation).ConfigureAwait(false);
         await slots[call.Module.Name].WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
-            var outcome = (await pool.RunAsync([call], cancellation).ConfigureAwait(false))[0];
-            return outcome.Json.Length <= node.Options.MaxRecordBytes ? outcome
-                : new CallOutcome(CallOutcomeKind.Error, default, $"the result is {outcome.Json.Length} bytes, which exceeds maxRecordBytes");
+            return (await pool.RunAsync([call], cancellation).ConfigureAwait(false))[0];
         }
         finally
         {

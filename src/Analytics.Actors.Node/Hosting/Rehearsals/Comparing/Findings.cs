@@ -15,7 +15,7 @@ internal static class Findings
     };
 
     /// <summary>Returns true if so many stations have a difference that it cannot be chance, so it needs no repetition.</summary>
-    public static bool IsEvident(ModuleComparison module, string kind, int stations) => stations >= 20
+    public static bool IsEvident(ModuleComparison module, string kind, int stations) => stations >= 20 && !module.Grouped
         && (kind == Difference.Failure ? module is { HasCurrent: true, Repaired: 0 } && stations >= 5 * module.Current.Failed
             : stations >= 0.8 * module.Stations);
 
@@ -27,12 +27,13 @@ internal static class Findings
         var (before, after) = module.Fields.GetValueOrDefault(difference.Field);
         var isSuspicious = difference.Kind switch
         {
-            Difference.NoResult => 2 * count > module.Current.Results,
+            Difference.NoResult => 2 * count >= module.Current.Results,
             Difference.Slower => 2 * count > module.Current.Timed || Difference.IsSlower(module.Current.MeanMs, module.New.MeanMs),
             _ when 2 * count > module.Compared => true,
             _ when count < StationsMin => false,
             Difference.Missing => 10 * after.Stations <= before.Stations,
-            Difference.Blank => 10 * after.Filled < before.Filled,
+            // NaN becomes null, and a field that always had numbers does not get it by a retraining.
+            Difference.Blank => 10 * after.Filled < before.Filled || (before.Numeric == before.Stations && after.Stations - after.Numeric >= StationsMin),
             Difference.Larger => 2 * count > before.Filled || after.AbsoluteSum >= Difference.Tenfold * before.AbsoluteSum,
             Difference.Smaller => 2 * count > before.Filled || before.AbsoluteSum >= Difference.Tenfold * after.AbsoluteSum,
             _ => true,

@@ -50,6 +50,9 @@ internal sealed record ModuleComparison(string Module, bool Changed, bool HasCur
     /// <summary>True if the inputs come from open event-time windows, which have fewer entries than those of live calls.</summary>
     public bool Partial { get; init; }
 
+    /// <summary>True if the rehearsal has vectorized calls, in which one random event affects many stations.</summary>
+    public bool Grouped { get; init; }
+
     /// <summary>The stations for which a version was called.</summary>
     public int Stations { get; set; }
 
@@ -72,6 +75,7 @@ internal sealed record ModuleComparison(string Module, bool Changed, bool HasCur
         var total = new ModuleComparison(parts[0].Module, parts.Exists(part => part.Changed), parts.TrueForAll(part => part.HasCurrent))
         {
             Partial = parts[0].Partial,
+            Grouped = parts[0].Grouped,
             Stations = parts.Sum(part => part.Stations),
             Compared = parts.Sum(part => part.Compared),
             Repaired = parts.Sum(part => part.Repaired),

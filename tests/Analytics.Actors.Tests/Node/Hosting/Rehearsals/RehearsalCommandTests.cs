@@ -57,6 +57,16 @@ public sealed class RehearsalCommandTests
     }
 
     [Fact]
+    public async Task A_vectorized_module_gets_groups_also_in_the_repetitions()
+    {
+        await using var project = new ForecastProject();
+        await project.StartAsync();
+        project.Write("pipeline.json", Pipeline.Replace("\"dependsOn\"", "\"vectorized\": true, \"dependsOn\""));
+        project.Write("modules/plan.py", "def f(inputs): return {station: {'limit': data['kw'] / 2} for station, data in list(inputs.items())[:1]}");
+        (await project.DeployAsync(2, "--strict")).ShouldMatch(@"SUSPICIOUS: \d stations without their result");
+    }
+
+    [Fact]
     public async Task A_suspicious_difference_or_a_destructive_change_asks_in_a_terminal_and_warns_in_a_script()
     {
         await using var project = new ForecastProject();

@@ -54,6 +54,7 @@ public sealed class RehearsalTests
     {
         FindingsOf(await RehearseAsync(100, _ => new { kw = 5 }, station => new { kw = station < 20 ? 5_000 : 5 })).ShouldBe("larger kw");
         FindingsOf(await RehearseAsync(100, station => station < 10 ? new { soc = 1 } : "{}", _ => "{}")).ShouldBe("missing soc");
+        FindingsOf(await RehearseAsync(100, _ => new { kw = 5 }, station => new { kw = station < 20 ? null : (int?)5 })).ShouldBe("blank kw");
         FindingsOf(await RehearseAsync(100, station => new { kw = station < 20 ? 0.01 : 5 }, station => new { kw = station < 10 ? 0 : 5 })).ShouldBe("");
         FindingsOf(await RehearseAsync(100, station => new { alerts = station < 10 ? 1 : 0 }, station => new { alerts = station / 90 })).ShouldBe("");
     }
@@ -118,6 +119,14 @@ public sealed class RehearsalTests
     }
 
     [Fact]
+    public async Task An_outage_during_the_repetition_does_not_clear_code_that_has_never_worked()
+    {
+        var calls = 0;
+        var report = await RehearseAsync(3, _ => ++calls > 6 ? Error : "{}", _ => Error, nodes: 1);
+        (report.HasFailures, report.IsSuspicious).ShouldBe((false, true));
+    }
+
+    [Fact]
     public async Task Calls_beyond_the_time_limit_need_consent() =>
         (await RehearseAsync(5, _ => "{}", _ => Lasting(600_000), nodes: 1)).Warnings.ShouldHaveSingleItem().ShouldContain("did not end within 4 minutes");
 
@@ -164,6 +173,8 @@ public sealed class RehearsalTests
     private sealed class Version(Func<int, object?> call, FakeTimeProvider time) : IRehearsedVersion
     {
         public IReadOnlyList<string> Modules => ["m"];
+
+        public bool HasGroups => false;
 
         public Task<Dictionary<string, ModuleRun>> RunAsync(StoredStation station, int rounds, bool delaysRetries, CancellationToken cancellation)
         {
