@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Node.History.Feed;
 using Analytics.Actors.Tool.Terminal;
@@ -55,7 +56,8 @@ internal sealed record ModuleUpload(
             if (batchHeader is not null && record.Key is { } key && Encoding.UTF8.GetString(key.Span) == batchHeader && !IsStandard(upload))
             {
                 var revision = int.TryParse(revisionHeader, CultureInfo.InvariantCulture, out var number) ? number : 1;
-                return new ModuleUpload(place, batchHeader, revision, null, [], [], [], 0) { Payload = upload };
+                var isRecomputed = revision > BatchRevision.LiveMax;
+                return new ModuleUpload(place, batchHeader, revision, null, [], [], [], 0) { Payload = upload, IsRecomputed = isRecomputed };
             }
 
             return Read(upload, place) is { } read ? read with

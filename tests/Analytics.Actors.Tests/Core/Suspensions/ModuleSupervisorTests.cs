@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Shards.Outages;

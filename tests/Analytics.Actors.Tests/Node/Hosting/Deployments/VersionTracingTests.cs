@@ -12,7 +12,7 @@ public sealed class VersionTracingTests(Browser browser) : IClassFixture<Browser
     {
         await using var project = new ForecastProject();
         project.WriteForecast($"time.sleep(0.1); {ForecastProject.NeedsCelsius}");
-        await project.StartAsync();
+        await project.StartAsync(deploys: false);
         async Task<string[]> RowAsync(string module) => (await CommandRun.AtAsync(project.Node, "modules", "list")).Row(module);
         (await RowAsync("forecast"))[^5].ShouldNotBe("0");
         project.WriteForecast("pass");
@@ -24,10 +24,10 @@ public sealed class VersionTracingTests(Browser browser) : IClassFixture<Browser
         (await RowAsync("plan"))[^6..^4].ShouldBe(["18", "0"]);
 
         await using var overview = await browser.OpenAsync(project.Node.Server.Address!, "overview", 1_400, "light");
-        await overview.WaitAsync("document.querySelectorAll('.plot .deployment[title^=\"Version 3: \"]').length === 4");
+        await overview.WaitAsync("document.querySelectorAll('.plot .deployment[title^=\"Version 2: \"]').length === 4");
         overview.Errors.ShouldBeEmpty();
         await using var module = await browser.OpenAsync(project.Node.Server.Address!, "module/forecast", 1_400, "light");
-        await module.WaitForTextAsync("before version 3 was deployed");
+        await module.WaitForTextAsync("before version 2 was deployed");
     }
 
     [Theory]
@@ -40,6 +40,7 @@ public sealed class VersionTracingTests(Browser browser) : IClassFixture<Browser
         await project.StartAsync();
         var run = await project.Cluster.RunAsync(["recompute", "--module", "plan", "--since", "1h", "--deployed", "--publish", "--yes", .. options]);
         run.Output.ShouldContain("Published", customMessage: run.Error);
+        (await project.Cluster.RunAsync("results", "plan", "--recomputed", "--json")).Output.ShouldStartWith("{");
         foreach (var module in (string[])["forecast", "plan"])
         {
             (await project.Cluster.OutputsAsync(module)).Select(output => (output.Header("aa-version"), output.Header("aa-pipeline-version"))).Distinct()
