@@ -135,7 +135,7 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
         if (isRehearsal) response["rehearsal"] = ApiJson.ToObject(report);
         response["unchanged"] = isUnchanged;
         response["summary"] = summary;
-        response["deployed_version"] = candidate.Code.Origin;
+        response["deployed_version"] = (isRehearsal ? candidate.Current.Deployment : candidate.Code).Origin;
         response["changed"] = new JsonArray([.. prepared.Versions.Where(version => version.IsChanged).Select(version => version.Module).Distinct()
             .Select(name => (JsonNode)name)]);
         response["restores"] = candidate.Restores;

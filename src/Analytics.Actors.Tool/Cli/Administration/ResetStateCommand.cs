@@ -39,10 +39,12 @@ internal static class ResetStateCommand
     private static string Describe(JsonNode response)
     {
         var nodes = response["nodes"]!.AsArray();
-        var stations = ReportFormat.Count((long)nodes.Sum(node => Number(node!["stations"])), "station");
-        var done = $"Reset the private state of {response["module"]} for {stations}.";
-        if (IsTrue(response["complete"])) return $"{done}\nFailed calls keep their copy of the old state. Recompute and discard them instead of a replay.";
-        var problems = nodes.Where(node => node!["problem"] is not null).Select(node => Visible($"{node!["node"]}: {node["problem"]}"));
-        return $"{done} The reset is incomplete.\n{string.Join('\n', problems.DefaultIfEmpty("A shard has no owner. Repeat the command after the failover."))}";
+        var stations = (long)nodes.Sum(node => Number(node!["stations"]));
+        var done = $"Reset the private state of {response["module"]} for {ReportFormat.Count(stations, "station")}.";
+        if (IsTrue(response["complete"]))
+            return stations == 0 ? done : $"{done}\nFailed calls keep their copy of the old state. Recompute and discard them instead of a replay.";
+        var problems = nodes.Where(node => node!["problem"] is not null).Select(node => Visible($"{node!["node"]}: {node["problem"]}"))
+            .DefaultIfEmpty("A shard has no owner. Repeat the command after the failover.");
+        return string.Join('\n', stations == 0 ? problems : problems.Prepend($"{done} The reset is incomplete."));
     }
 }

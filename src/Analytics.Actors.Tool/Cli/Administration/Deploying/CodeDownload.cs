@@ -64,7 +64,7 @@ internal static class CodeDownload
     }
 
     private static string DescribeParts(Dictionary<string, string?> places) => places.Values.Distinct().Count() == 1 ? ""
-        : " After an automatic rollback, its code is in several places. Merge them into \"modules\" before you deploy the folder:"
+        : " A rollback has mixed several deployments. Use from each folder only the listed modules, because the rest may be withdrawn:"
         + string.Concat(places.GroupBy(place => place.Value, place => place.Key)
             .Select(modules => $"\n  {modules.Key ?? "the folders of the nodes"}: {string.Join(", ", modules)}"));
 

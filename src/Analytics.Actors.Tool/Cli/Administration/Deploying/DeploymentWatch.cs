@@ -31,7 +31,7 @@ internal sealed class DeploymentWatch(JsonNode applied, JsonNode before, TimePro
 
     private bool IsReplaced => Number(state!["deployed_version"]) != Number(applied["deployed_version"]);
 
-    // The modules whose first success is awaited. After a manual rollback, there are none.
+    // The modules that the command reports on. After a manual rollback, there are none.
     private IEnumerable<string> Awaited => Trials.Concat(RolledBack).Select(module => $"{module["module"]}").Distinct();
 
     // A dependent that failed before the deployment says nothing about it.
@@ -61,11 +61,15 @@ internal sealed class DeploymentWatch(JsonNode applied, JsonNode before, TimePro
                 return ([$"Version {version} was stored, but the node no longer responds. The new code may have crashed it. Check its log."], false);
             if (IsReplaced) return ([$"Another deployment or rollback has replaced version {version}. Run: analytics config show"], false);
             var isOpen = Trials.Any(trial => IsInFirstBatch($"{trial["module"]}")) || (IsComparing && Trials.Any());
-            settledAt = isOpen || Behind.Any() || Failing.Any() || !Awaited.All(HasWorked) ? null : settledAt ?? time.GetTimestamp();
+            settledAt = isOpen || Behind.Any() || Failing.Any() || !Trials.All(trial => HasWorked($"{trial["module"]}"))
+                ? null : settledAt ?? time.GetTimestamp();
             if (time.GetElapsedTime(begun) >= limit || (settledAt is { } since && (!Trials.Any() || time.GetElapsedTime(since) >= Confirmation))) break;
         }
 
         List<string> lines = [.. Awaited.Union(Failing).Union(Worse).SelectMany(module => Describe(module, time.GetElapsedTime(begun)))];
+        var others = Current.SelectMany(one => Items(one, "modules")).Select(line => $"{line["module"]}").Except(Failing);
+        lines.AddRange(others.Where(module => RolledBack.Any() && ErrorOf(module) is not null).Select(module =>
+            $"{module} still fails. If its waiting calls have results of the withdrawn code as their input, run: analytics modules skip {module}"));
         if (string.Join(", ", Behind.Select(one => one["node"])) is { Length: > 0 } behind)
             lines.Add($"Version {state["version"]} is not yet active on {behind}. Check /health and the log there.");
         // The code may have ended these processes.

@@ -18,8 +18,12 @@ public sealed class RollbackByComparisonTests : IAsyncLifetime
     public async Task Partial_failures_and_broken_dependents_are_rolled_back_and_the_event_restores_the_results(string line, string failing)
     {
         project.WriteForecast(line);
-        await project.DeployAsync(0, "--no-rehearsal");
+        var deploying = CommandRun.AtAsync(project.Node, "modules", "deploy", project.Cluster.PathOf("pipeline.json"), "--no-rehearsal", "--wait", "3600");
+        await project.Node.WaitUntilAsync("version 3", async () => await project.VersionAsync() == 3);
+        await project.SwitchedAsync();
         await project.SendAsync();
+        var watched = await deploying.EventuallyAsync();
+        (watched.Code, watched.Output.Contains("modules skip plan", StringComparison.Ordinal)).ShouldBe((1, failing == "plan"), watched.Output);
         await project.Node.Log.WaitFor("ModuleRolledBack");
         await project.SwitchedAsync();
         var notice = project.Node.Host.Pipeline.Deployment.Notices.ShouldHaveSingleItem().Text;
