@@ -46,6 +46,7 @@ nav:
       - tutorial.md
       - modules.md
       - model-tutorial.md
+      - rehearsals.md
       - shipped-modules.md
       - recipes.md
       - embedding.md
