@@ -91,6 +91,8 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
         // No method returns the superseded sessions of a node, the offsets granted to routers, or the last founder of the cluster. No method
         // returns all columns of the other tables in this list.
         released.Rows(Superseded).Select(Line).ShouldBe(superseded.Select(Line), ignoreOrder: true);
+        // Schema 19 gives each trial an empty list of accepted errors.
+        if (schema < 19 && left.TryGetValue("code_trial", out var trials)) left["code_trial"] = trials.ConvertAll(row => row.Append("").ToArray());
         foreach (var table in new[] { "source_grant", "cluster_founder", "code_archive", "code_trial", "crash_restart", "node_activity" })
         {
             if (left.Remove(table, out var rows)) released.Rows($"SELECT * FROM {table}").Select(Line).ShouldBe(rows.Select(Line), ignoreOrder: true);
