@@ -11,6 +11,7 @@ from typing import Any, Callable, Dict, List, Mapping, Optional
 
 from . import process
 from .arrays import require_numpy
+from .contexts import run_in_current_context
 from .groups import GroupFunction, reject_group_signature, require_group_signature
 from .handlers import SettingsReader, bind_handler, require_handler
 from .protocol import read_input
@@ -147,14 +148,7 @@ def _run_hook(hook: Function, *settings: Any) -> Any:
     """Run ``load``, and return its event loop if it is async."""
     is_keyword = any(parameter.kind is parameter.KEYWORD_ONLY for parameter in inspect.signature(hook).parameters.values())
     returned = hook(settings=settings[0]) if is_keyword else hook(*settings)
-    if not inspect.isawaitable(returned):
-        return None
-    # Importing asyncio is slow, and most modules do not need it.
-    import asyncio
-
-    loop = asyncio.new_event_loop()
-    loop.run_until_complete(returned)
-    return loop
+    return run_in_current_context(returned) if inspect.isawaitable(returned) else None
 
 
 def _signature(function: Function) -> Optional[inspect.Signature]:

@@ -5,6 +5,8 @@ module's code is loaded, so that what it prints goes to the node's log. A messag
 length) and so many bytes. Several calls may stand in the pipe: they begin in order, as many at once as there are threads, and
 each is answered before its thread takes the next one. So the node knows which ones ran when a process dies.
 
+The main thread loads the module and runs its calls, as in a script. Another thread reads the messages.
+
 It ends with its standard input: also when the node was killed.
 """
 
@@ -12,6 +14,7 @@ from __future__ import annotations
 
 import collections
 import contextlib
+import contextvars
 import json
 import os
 import queue
@@ -20,11 +23,12 @@ import struct
 import sys
 import threading
 import time
-from typing import Any, Dict, Iterator, List, Optional, Tuple
+from typing import Any, Dict, Iterator, List, Optional, Tuple, Union
 
 from . import _traceparent, debugging, process
+from .contexts import event_loop, with_current_options
 from .errors import describe
-from .loading import Call, LoadedModule, load_module
+from .loading import Call, load_module
 from .protocol import CALL, CANCEL, ERROR, FAILED, FORKED, HAS_STATE, READY, RECALL, RETURNED, TRACED_CALL, encode_reply, split_state
 
 HEADER = struct.Struct("<BII")
@@ -121,10 +125,23 @@ class Threads:
 
     def __init__(self, channel: Channel, call: Call, folders: List[str], threads: int) -> None:
         self._channel, self._call, self._folders = channel, call, folders
-        self._waiting: "queue.SimpleQueue[Tuple[int, bytes, bytes, Optional[str]]]" = queue.SimpleQueue()
+        self._waiting: "queue.SimpleQueue[Optional[Tuple[int, bytes, bytes, Optional[str]]]]" = queue.SimpleQueue()
         self.running = 0
-        for number in range(threads):
-            threading.Thread(target=self._work, name=f"call-{number}", daemon=True).start()
+        self._threads = threads
+
+    def run(self) -> None:
+        """Run the calls until ``stop``. The main thread is never one of several, because its calls alone would see all that ``load`` has set."""
+        if self._threads == 1:
+            return self._work()
+        threads = [threading.Thread(target=with_current_options(self._work), name=f"call-{number}", daemon=True) for number in range(self._threads)]
+        for thread in threads:
+            thread.start()
+        for thread in threads:
+            thread.join()
+
+    def stop(self) -> None:
+        for _ in range(self._threads):
+            self._waiting.put(None)
 
     def begin(self, number: int, payload: bytes, state: bytes, trace: Optional[str] = None) -> None:
         self._waiting.put((number, payload, state, trace))
@@ -143,8 +160,7 @@ class Threads:
     def _work(self) -> None:
         take, call, write, clock = self._waiting.get, self._call, self._channel.write, time.perf_counter
         last_trace = None
-        while True:
-            number, payload, state, trace = take()
+        for number, payload, state, trace in iter(take, None):
             if trace is not last_trace:
                 _traceparent.set(last_trace := trace)
             self.running += 1
@@ -162,15 +178,27 @@ class Coroutines:
     """The same for an async function, on one event loop; its calls can be cancelled."""
 
     def __init__(self, channel: Channel, call: Call, folders: List[str], threads: int, loop: Any = None) -> None:
-        # It takes a while to import, and most modules do not need it.
-        import asyncio
-
         self._channel, self._call, self._folders, self._limit = channel, call, folders, threads
-        self._loop = loop or asyncio.new_event_loop()
+        self._loop = loop or event_loop()
+        self._context = contextvars.copy_context()
         self._waiting: "collections.deque[Tuple[int, bytes, bytes, Optional[str]]]" = collections.deque()
         self._is_told = False
         self._tasks: Dict[int, Any] = {}
-        threading.Thread(target=self._loop.run_forever, name="calls", daemon=True).start()
+
+    def run(self) -> None:
+        """Run the calls until ``stop``."""
+        while True:
+            try:
+                return self._loop.run_forever()
+            except KeyboardInterrupt:
+                if not self._tasks:
+                    raise
+                # For a debugger, the cancellation raises an exception at the place where the module waits.
+                for task in self._tasks.values():
+                    task.cancel()
+
+    def stop(self) -> None:
+        self._loop.call_soon_threadsafe(self._loop.stop)
 
     @property
     def running(self) -> int:
@@ -193,7 +221,7 @@ class Coroutines:
         self._is_told = False
         while self._waiting and len(self._tasks) < self._limit:
             number, payload, state, trace = self._waiting.popleft()
-            self._tasks[number] = self._loop.create_task(self._run(number, payload, state, trace))
+            self._tasks[number] = self._context.run(self._loop.create_task, self._run(number, payload, state, trace))
 
     def _return(self) -> None:
         while self._waiting:
@@ -212,48 +240,6 @@ class Coroutines:
         self._next()
 
 
-class MainThread:
-    """Runs each call in the main thread, because only that thread receives Ctrl-C for a debugger."""
-
-    running = 0
-
-    def __init__(self, channel: Channel, module: LoadedModule, folders: List[str]) -> None:
-        self._channel, self._module, self._folders = channel, module, folders
-        if module.is_async:
-            import asyncio
-
-            self._loop = module.loop or asyncio.new_event_loop()
-
-    def begin(self, number: int, payload: bytes, state: bytes, trace: Optional[str] = None) -> None:
-        if not self._module.is_async:
-            try:
-                kind, reply = encode_reply(self._module.call(payload, state))
-            except BaseException as failure:
-                kind, reply = ERROR, describe(failure, self._folders)
-        else:
-            task = self._loop.create_task(self._await(payload, state))
-            while not task.done():
-                try:
-                    self._loop.run_until_complete(task)
-                except KeyboardInterrupt:
-                    # The cancellation raises an exception at the place where the module waits.
-                    task.cancel()
-            kind, reply = task.result()
-        self._channel.write(kind, number, reply)
-
-    async def _await(self, payload: bytes, state: bytes) -> Tuple[int, bytes]:
-        try:
-            return encode_reply(await self._module.call(payload, state))
-        except BaseException as failure:
-            return ERROR, describe(failure, self._folders)
-
-    def cancel(self, number: int) -> None:
-        """The call has ended before the message is read."""
-
-    def recall(self) -> None:
-        """No call waits."""
-
-
 def serve(channel: Channel) -> None:
     message = channel.read()
     if message is None:
@@ -267,13 +253,27 @@ def serve(channel: Channel) -> None:
         channel.write(FAILED, 0, describe(failure, folders))
         return
     threads = definition["threads"]
-    if debugging.is_attached():
-        calls = MainThread(channel, module, folders)
-    elif module.is_async:
-        calls = Coroutines(channel, module.call, folders, threads, module.loop)
-    else:
-        calls = Threads(channel, module.call, folders, threads)
+    calls = Coroutines(channel, module.call, folders, threads, module.loop) if module.is_async else Threads(channel, module.call, folders, threads)
     channel.write(READY, 0, json.dumps(module.report).encode())
+    threading.Thread(target=_receive, args=(channel, calls), name="messages", daemon=True).start()
+    calls.run()
+
+
+def _receive(channel: Channel, calls: Union[Threads, Coroutines]) -> None:
+    # A signal must interrupt the module's code, and not this thread.
+    signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())
+    try:
+        _dispatch(channel, calls)
+    except BaseException:
+        sys.excepthook(*sys.exc_info())
+        os._exit(1)
+    if calls.running:
+        # Nobody waits for them any more.
+        os._exit(0)
+    calls.stop()
+
+
+def _dispatch(channel: Channel, calls: Union[Threads, Coroutines]) -> None:
     for kind, number, payload in channel.messages():
         state = b""
         if kind & HAS_STATE:
@@ -287,9 +287,6 @@ def serve(channel: Channel) -> None:
             calls.cancel(number)
         elif kind == RECALL:
             calls.recall()
-    if calls.running:
-        # Nobody waits for them any more.
-        os._exit(0)
 
 
 def __getattr__(name: str) -> Any:

@@ -6,22 +6,47 @@ import importlib
 import inspect
 import sys
 import zlib
-from typing import Any, Callable, Dict, Optional, Tuple
+from typing import Any, Callable, Dict, List, Optional, Tuple
 
 from . import errors, loading, process
+from .contexts import event_loop
 from .errors import TRACEBACK_MAX
-from .protocol import DEFINE, NOTHING, RESULT, read_input
+from .loading import LoadedModule
+from .protocol import DEFINE, ERROR, NOTHING, RESULT, encode_reply, read_input
 from .results import to_json
 from .settings import SettingsError, build, declared
 
 __all__ = [
     "DEFINE", "NOTHING", "RESULT", "SettingsError", "TRACEBACK_MAX", "bind", "build", "close_inherited", "declared", "end_with_node", "find", "go_behind",
-    "go_first", "meant", "read_input", "to_json", "version",
+    "go_first", "meant", "read_input", "to_json", "version", "LoadedModule", "MainThread",
 ]
 
 go_behind = process.lower_priority
 go_first = process.raise_oom_score
 meant = errors._import_remedy
+
+
+class MainThread:
+    """Runs each call in the calling thread."""
+
+    running = 0
+
+    def __init__(self, channel: Any, module: LoadedModule, folders: List[str]) -> None:
+        self._channel, self._module, self._folders = channel, module, folders
+
+    def begin(self, number: int, payload: bytes, state: bytes, trace: Optional[str] = None) -> None:
+        try:
+            returned = self._module.call(payload, state)
+            kind, reply = encode_reply(event_loop().run_until_complete(returned) if self._module.is_async else returned)
+        except BaseException as failure:
+            kind, reply = ERROR, errors.describe(failure, self._folders)
+        self._channel.write(kind, number, reply)
+
+    def cancel(self, number: int) -> None:
+        """The call has already ended."""
+
+    def recall(self) -> None:
+        """No call waits."""
 
 
 def close_inherited() -> None:
