@@ -27,6 +27,8 @@ def prepare(terminal: Collection[int]) -> None:
     signal.signal(signal.SIGTERM, lambda *_: None)
     if not request_death_signal():
         _start_watchdog()
+    if not terminal:
+        _kill_group_at_exit()
 
 
 def close_inherited(kept: Collection[int]) -> None:
@@ -66,6 +68,18 @@ def request_death_signal() -> bool:
         return bool(ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL) == 0)
     except (ImportError, OSError, AttributeError):
         return False
+
+
+def _kill_group_at_exit() -> None:
+    """Start a shell that kills the module's child processes when this process ends. A node that was killed cannot do that."""
+    reader, writer = os.pipe()
+    # The shell waits for the end of a pipe that only this process holds open. It needs far less memory than another interpreter.
+    held = [writer]
+    os.register_at_fork(after_in_child=lambda: os.close(held.pop()) if held else None)
+    script = "trap '' TERM; exec 3<&0 >/dev/null 2>&1; (read line <&3; kill -s KILL 0) &"
+    with contextlib.suppress(OSError):
+        os.waitpid(os.posix_spawn("/bin/sh", ["sh", "-c", script], {}, file_actions=[(os.POSIX_SPAWN_DUP2, reader, 0)]), 0)
+    os.close(reader)
 
 
 def _start_watchdog() -> None:
