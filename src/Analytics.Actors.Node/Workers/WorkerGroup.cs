@@ -283,6 +283,9 @@ internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsy
                     case WorkerReply.Forked:
                         log.Forked(worker.ProcessId);
                         break;
+                    case WorkerReply.Loss:
+                        log.Lost(message.Payload);
+                        break;
                     case WorkerReply.Returned:
                         if (Take(slot, message.Number) is not { } call) break;
                         call.Requeue();

@@ -8,7 +8,7 @@ namespace Analytics.Actors.Node.Workers;
 /// <param name="warn">Receives the warnings for operators.</param>
 internal sealed class WorkerLog(string module, ILogger logger, Action<string> warn, TimeProvider time)
 {
-    private const int MaxLines = 50;
+    private const int MaxLines = 50, MaxLosses = 100;
 
     private static readonly TimeSpan NotesKept = TimeSpan.FromMinutes(10);
 
@@ -16,17 +16,36 @@ internal sealed class WorkerLog(string module, ILogger logger, Action<string> wa
 
     private readonly Lock gate = new();
     private readonly HashSet<string> logged = new(StringComparer.Ordinal);
+    private readonly OrderedDictionary<string, ConversionLoss> losses = new(StringComparer.Ordinal);
     private long spanBegan;
     private int lines;
     private readonly Dictionary<string, (long At, string Text)> notes = new(StringComparer.Ordinal);
 
-    /// <summary>The latest noteworthy worker event of each kind from the last few minutes.</summary>
+    /// <summary>All <see cref="Losses"/>, and the latest noteworthy worker event of each kind from the last few minutes.</summary>
     public IReadOnlyList<string> Notes
     {
         get
         {
-            lock (gate) return [.. notes.Values.Where(note => time.GetElapsedTime(note.At) < NotesKept).OrderBy(note => note.At).Select(note => note.Text)];
+            lock (gate)
+            {
+                var recent = notes.Values.Where(note => time.GetElapsedTime(note.At) < NotesKept).OrderBy(note => note.At);
+                return [.. losses.Values.Select(loss => loss.Text), .. recent.Select(note => note.Text)];
+            }
         }
+    }
+
+    public IReadOnlyList<ConversionLoss> Losses
+    {
+        get { lock (gate) return [.. losses.Values]; }
+    }
+
+    /// <summary>Warns once, however many processes report the loss.</summary>
+    public void Lost(byte[] payload)
+    {
+        var loss = ConversionLoss.Parse(module, payload);
+        lock (gate)
+            if (losses.Count == MaxLosses || !losses.TryAdd(loss.Id, loss)) return;
+        warn(loss.Text);
     }
 
     /// <param name="previous">The code of the module's previous process, or null for its first process.</param>

@@ -7,6 +7,7 @@ import sys
 from typing import Any, Dict, Optional
 
 from .arrays import MARKER
+from .losses import has_infinity
 from .results import to_json
 
 # The length of the JSON text before an array, the array's rows, and its columns (0 for one dimension). The last part has no rows.
@@ -26,7 +27,8 @@ def encode_with_arrays(result: Dict[Any, Any]) -> Optional[bytes]:
         # Other keys may collide when they become strings, which would change the order of the placeholders.
         if type(name) is not str:
             return None
-        if type(value) is ndarray and value.dtype.char == "d" and value.dtype.isnative and 0 < value.ndim < 3 and value.size:
+        # An array with infinity stays in the JSON, whose conversion reports the loss.
+        if type(value) is ndarray and value.dtype.char == "d" and value.dtype.isnative and 0 < value.ndim < 3 and value.size and not has_infinity(value):
             fields[name] = PLACEHOLDER
             arrays.append(value)
     if not arrays:

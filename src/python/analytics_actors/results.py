@@ -10,11 +10,11 @@ import math
 import threading
 from typing import Any, Callable, Dict, Iterable, Optional, Tuple
 
-from . import NoResult
+from . import NoResult, losses
 from .arrays import is_array, to_lists
+from .losses import DEPTH_MAX
 from .times import duration_to_text, has_numpy_times, numpy_times_to_text
 
-DEPTH_MAX = 64
 # The node shortens a reason further. This limit only keeps a huge text out of the pipe.
 REASON_MAX = 1_000
 
@@ -27,20 +27,21 @@ def to_reply(returned: Any) -> Tuple[bool, bytes]:
     return result is not None, result or b""
 
 
-def to_json(result: Any) -> Optional[bytes]:
+def to_json(result: Any, subject: str = "result") -> Optional[bytes]:
     """UTF-8, or None for no result. Raises TypeError or ValueError, saying what is wrong, for what is no JSON object."""
     if result is None:
         return None
-    if not isinstance(result, dict):
-        result = _object(result)
+    fields = result if isinstance(result, dict) else _object(result)
     try:
-        return "".join(_quick.encode(result, 0)).encode()
+        encoded, is_finite = "".join(_quick.encode(fields, 0)).encode(), True
     except BaseException as failure:
         _quick.open.clear()
         if not isinstance(failure, (TypeError, ValueError)):
             raise
         # What is rare is looked for only once the quick way has failed: NaN, keys that are no text, half surrogate pairs.
-        return _encode(_plain(result, "the result", 0)).encode()
+        encoded, is_finite = _encode(_plain(fields, "the result", 0)).encode(), False
+    losses.check(result, subject, is_finite, _convert, _key)
+    return encoded
 
 
 def _object(result: Any) -> Any:

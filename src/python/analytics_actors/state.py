@@ -64,7 +64,7 @@ def attach_state(returned: Any, state: Dict[str, Any], stored: bytes, bytes_max:
 def encode_state(state: Dict[str, Any]) -> bytes:
     """Return the state as JSON. Its values are converted like those of a result."""
     try:
-        return to_json(state) or EMPTY
+        return to_json(state, "state") or EMPTY
     except (TypeError, ValueError, RecursionError) as wrong:
         cause = str(wrong).replace("the module's result", "the state").replace("the result", "the state")
         raise StateError(f"cannot save the state: {cause}. Store only values that a result can contain") from None

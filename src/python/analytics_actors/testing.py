@@ -5,25 +5,32 @@ The windows are made by the program ``analytics``, as a node makes them. ``analy
 
 from __future__ import annotations
 
+import contextlib
 import inspect
 import json
 import os
 import subprocess
+import warnings
 from pathlib import Path
 from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Tuple, Union
 
 from . import program
 from .arrays import restore_arrays
 from .groups import check_returned, state_of
+from .losses import ConversionWarning
+from .results import to_reply
 from .saved_input import SavedInput, load_input
 from .state import encode_state, read_state
 
-__all__ = ["Run", "SavedInput", "call", "call_vectorized", "load_input", "run"]
+__all__ = ["ConversionWarning", "Run", "SavedInput", "call", "call_vectorized", "load_input", "run"]
 
 Records = Union[str, "os.PathLike[str]", Iterable[Mapping[str, Any]]]
 
 # So much time passes after the last record: what waits for time is done then.
 SETTLE_MS = 60_000
+
+# The text must match ConversionLoss.cs.
+_LOSS_PREFIX = "Lossy conversion in module "
 
 
 class Run:
@@ -87,6 +94,9 @@ def run(records: Records, pipeline: Union[str, "os.PathLike[str]"] = "cluster-co
     done = subprocess.run(command, input=lines, capture_output=True, encoding="utf-8", check=False)
     if done.returncode != 0:
         raise RuntimeError(f"analytics trace failed: {done.stderr.strip()}")
+    for line in done.stderr.splitlines():
+        if line.startswith(_LOSS_PREFIX):
+            warnings.warn(line, ConversionWarning, stacklevel=2)
     return Run([json.loads(line) for line in done.stdout.splitlines()])
 
 
@@ -101,6 +111,7 @@ def call(function: Callable[..., Any], station_id: str, module_input: Mapping[st
         import asyncio
 
         returned = asyncio.run(returned)
+    _check_result(returned)
     saved = read_state(encode_state(attempt))
     state.clear()
     state.update(saved)
@@ -121,10 +132,18 @@ def call_vectorized(
 
         returned = asyncio.run(returned)
     check_returned(list(inputs), returned, attempt)
+    for outcome in returned.values():
+        _check_result(outcome)
     if state is not None and attempt is not None:
         succeeded = [station for station in inputs if not isinstance(returned.get(station), BaseException)]
         state.update({station: read_state(encode_state(state_of(attempt, station))) for station in succeeded})
     return dict(returned)
+
+
+def _check_result(returned: Any) -> None:
+    """Issue the warnings of the conversion. The test receives the return value itself, even if that is not a valid result."""
+    with contextlib.suppress(TypeError, ValueError, RecursionError):
+        to_reply(returned)
 
 
 def _whole(record: Mapping[str, Any], number: int) -> Mapping[str, Any]:

@@ -25,11 +25,11 @@ import threading
 import time
 from typing import Any, Dict, Iterator, List, Optional, Tuple, Union
 
-from . import _traceparent, debugging, process
+from . import _traceparent, debugging, losses, process
 from .contexts import event_loop, with_current_options
 from .errors import describe
 from .loading import Call, load_module
-from .protocol import CALL, CANCEL, ERROR, FAILED, FORKED, HAS_STATE, READY, RECALL, RETURNED, TRACED_CALL, encode_reply, split_state
+from .protocol import CALL, CANCEL, ERROR, FAILED, FORKED, HAS_STATE, LOSS, READY, RECALL, RETURNED, TRACED_CALL, encode_reply, split_state
 
 HEADER = struct.Struct("<BII")
 
@@ -252,6 +252,7 @@ def serve(channel: Channel) -> None:
     except BaseException as failure:
         channel.write(FAILED, 0, describe(failure, folders))
         return
+    losses.report_once(lambda loss: channel.write(LOSS, 0, "\n".join(loss).encode("utf-8", "replace")))
     threads = definition["threads"]
     calls = Coroutines(channel, module.call, folders, threads, module.loop) if module.is_async else Threads(channel, module.call, folders, threads)
     channel.write(READY, 0, json.dumps(module.report).encode())

@@ -1,0 +1,18 @@
+using System.Text;
+
+namespace Analytics.Actors.Node.Workers;
+
+/// <summary>Information that the results or states of a Python module lose as JSON. See analytics_actors/losses.py.</summary>
+/// <param name="Id">Equal for the findings of all processes and versions that have the same cause.</param>
+internal sealed record ConversionLoss(string Id, string Text)
+{
+    /// <summary>The Python test kit recognizes the warnings by this text.</summary>
+    public const string Prefix = "Lossy conversion in module ";
+
+    /// <param name="payload">Three lines: the kind, the place and the description.</param>
+    public static ConversionLoss Parse(string module, byte[] payload)
+    {
+        var lines = Encoding.UTF8.GetString(payload).Split('\n', 3);
+        return new ConversionLoss(string.Join(' ', [module, .. lines[..^1]]), $"{Prefix}{module}: {lines[^1]}.");
+    }
+}
