@@ -27,7 +27,7 @@ internal sealed class NodeContext
         Logger = dependencies.Logging.CreateLogger("Analytics.Actors.Node");
         Observer = new NodeObserver(Logger, dependencies.Pipeline, dependencies.Time, options.NodeId);
         Archives = new CodeCache(options.Code.Deploy, dependencies.Store, dependencies.Time);
-        var loader = new ModuleLoader(options.Code, options.WorkersOf, Logger, Observer.Warn, dependencies.Time) { Archives = Archives };
+        var loader = new ModuleLoader(options.Code, options.WorkersOf, Logger, Observer.Warn, dependencies.Time) { Archives = Archives, Probes = true };
         Modules = new NodeModules(loader, Archives, dependencies, Logger);
         var kafkaLogger = dependencies.Logging.CreateLogger("Analytics.Actors.Kafka");
         KafkaLog = kafkaLogger.ForwardKafkaEntry;

@@ -26,14 +26,15 @@ internal sealed class LocalModules : IAsyncDisposable
     public IReadOnlyDictionary<string, IModule> ByName { get; }
 
     /// <param name="error">Receives the modules' output and warnings.</param>
-    /// <param name="limitsOf">Returns the worker limits of a pool. If null, each module gets one process.</param>
+    /// <param name="limitsOf">Returns the worker limits of a pool. If null, each module gets one process of a default pool.</param>
     /// <param name="warn">Receives the warnings instead of <paramref name="error"/>, except for those about lossy conversions.</param>
     public static LocalModules Load(
         PipelineConfiguration pipeline, CodeOptions code, TextWriter error, Func<string, WorkerLimits>? limitsOf = null,
         Action<string>? warn = null)
     {
         var logging = LoggerFactory.Create(builder => builder.AddProvider(new PlainLog(error)));
-        var loader = new ModuleLoader(code, limitsOf ?? (_ => new WorkerLimits(1, 1)), logging.CreateLogger("modules"), Warn, TimeProvider.System);
+        var loader = new ModuleLoader(
+            code, limitsOf ?? (_ => new WorkerLimits(1, 1) { NativeThreads = 1 }), logging.CreateLogger("modules"), Warn, TimeProvider.System);
         var catalog = ModuleCatalog.WithBuiltIns(pipeline.CodeTables);
         var modules = catalog.Names.ToDictionary(name => name, name => catalog.Find(name)!, StringComparer.Ordinal);
         foreach (var (name, module) in loader.Use(pipeline)) modules[name] = module;
@@ -51,7 +52,7 @@ internal sealed class LocalModules : IAsyncDisposable
         MissingModule missing => Task.FromResult<string?>(missing.Reason),
         // The worker group ends a process that does not load in time, and retries only a few times after a crash, so this wait needs no
         // timeout.
-        PythonModule python => python.Workers.LoadAsync().WaitAsync(cancellation),
+        WorkerModule worker => worker.Workers.LoadAsync().WaitAsync(cancellation),
         _ => Task.FromResult<string?>(null),
     };
 

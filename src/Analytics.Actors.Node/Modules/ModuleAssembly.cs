@@ -1,5 +1,4 @@
 using System.Reflection;
-using System.Reflection.Metadata;
 using System.Runtime.CompilerServices;
 using System.Runtime.Loader;
 using System.Text.Json;
@@ -62,31 +61,24 @@ internal static class ModuleAssembly
     /// <summary>Creates modules from an assembly in its own load context. A failure becomes a one-line <see cref="ModuleLoadException"/>.</summary>
     public static IReadOnlyList<IModule> Load(string path, Func<Assembly, IReadOnlyList<IModule>> make)
     {
+        LoadContext? context = null;
         try
         {
-            var context = new LoadContext(path);
+            context = new LoadContext(path);
             var modules = make(context.Load());
             foreach (var module in modules) Contexts.Add(module, context);
             return modules;
         }
-        catch (Exception problem) when (problem is not ModuleLoadException)
+        catch (Exception problem)
         {
+            if (context is not null) _ = RetiredCode.UnloadAsync(context, []);
+            if (problem is ModuleLoadException) throw;
             var cause = problem is TargetInvocationException { InnerException: { } inner } ? inner : problem;
             // A constructor that validates its settings names the setting itself.
             if (cause is ArgumentException && cause.Message.StartsWith("settings.", StringComparison.Ordinal))
                 throw new ModuleLoadException(cause.Message, cause);
             throw new ModuleLoadException($"{path}: cannot load modules from this assembly: {cause.Message}", cause);
         }
-    }
-
-    /// <summary>
-    /// Lets the runtime unload replaced modules. <see cref="JsonSerializer"/> caches every type that it has seen, such as settings and states, and
-    /// offers only its handler for hot reload to forget them.
-    /// </summary>
-    public static void ReleaseTypes()
-    {
-        foreach (var handler in typeof(JsonSerializer).Assembly.GetCustomAttributes<MetadataUpdateHandlerAttribute>())
-            handler.HandlerType.GetMethod("ClearCache", BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic)?.Invoke(null, [null]);
     }
 
     /// <summary>Returns the public module types, sorted by name.</summary>
@@ -151,8 +143,8 @@ internal static class ModuleAssembly
 
     /// <summary>
     /// A collectible load context for one module assembly. Analytics.Actors.Core is shared with the host, so that both use the same IModule type.
-    /// Other dependencies are resolved from the assembly's folder, so two modules can use different versions of a library. The context is unloaded
-    /// when none of its modules is in use. Files are read into memory instead of mapped, so that overwriting a file cannot break a running node.
+    /// Other dependencies are resolved from the assembly's folder, so two modules can use different versions of a library.
+    /// Files are read into memory instead of mapped, so that overwriting a file cannot break a running node.
     /// </summary>
     private sealed class LoadContext(string path) : AssemblyLoadContext(Path.GetFileNameWithoutExtension(path), isCollectible: true)
     {

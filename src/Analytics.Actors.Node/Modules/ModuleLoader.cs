@@ -4,6 +4,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.LogEvents;
 using Analytics.Actors.Node.Modules.Archives;
+using Analytics.Actors.Node.Modules.Isolation;
 using Analytics.Actors.Node.Workers;
 using Microsoft.Extensions.Logging;
 
@@ -22,14 +23,20 @@ internal sealed class ModuleLoader(
     public const string WindowsAdvice =
         "Python modules do not run on Windows. Install WSL 2 with \"wsl --install\", and run analytics in its Linux distribution";
 
+    private static readonly TimeSpan DisposeLimit = TimeSpan.FromSeconds(2);
+
     private readonly Lock gate = new();
-    private readonly List<PythonModule> retired = [];
+    private readonly List<WorkerModule> retired = [];
+    private readonly List<Task> unloading = [];
     private readonly Dictionary<string, PreparedModule> prepared = new(StringComparer.Ordinal);
     private Dictionary<string, (ModuleConfiguration Made, IModule Module)> modules = new(StringComparer.Ordinal);
     private IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> codeTables = new Dictionary<string, IReadOnlyDictionary<string, string>>();
 
     /// <summary>Tests on another system set this property.</summary>
     internal bool IsWindows { get; init; } = OperatingSystem.IsWindows();
+
+    /// <summary>True if C# code must survive in a child process before this process loads it.</summary>
+    public bool Probes { get; init; }
 
     /// <summary>The unpacked archives. They are needed only for a pipeline with deployed code.</summary>
     public CodeCache? Archives { get; init; }
@@ -59,7 +66,7 @@ internal sealed class ModuleLoader(
                 var stays = earlier.Remove(module.Name, out var old) && old.Module is not MissingModule && IsSame(old.Made, module);
                 var ready = TakePrepared(module);
                 modules[module.Name] = (module, stays ? old.Module : Begin(module, ready));
-                replaced.Add(stays ? ready?.Module : old.Module);
+                replaced.Add(stays ? ready?.Take() : old.Module);
             }
 
             foreach (var gone in replaced.Concat(earlier.Values.Select(entry => entry.Module))) Retire(gone);
@@ -111,7 +118,7 @@ internal sealed class ModuleLoader(
             .FirstOrDefault(text => text is not null) ?? (loaded is [var first, var second] ? SharedSettings.Check(first.Module, second.Module) : null);
         if (problem is not null)
         {
-            foreach (var python in loaded.Select(one => one.Module).OfType<PythonModule>()) await python.DisposeAsync().ConfigureAwait(false);
+            await Task.WhenAll(loaded.Select(one => CloseAsync(one.Module))).ConfigureAwait(false);
             return problem;
         }
 
@@ -134,16 +141,28 @@ internal sealed class ModuleLoader(
     public async ValueTask DisposeAsync()
     {
         DiscardPrepared(_ => true);
-        List<PythonModule> all;
+        List<IModule> all;
+        Task unloaded;
         lock (gate)
         {
-            all = [.. retired, .. modules.Values.Select(entry => entry.Module).OfType<PythonModule>()];
+            all = [.. retired, .. modules.Values.Select(entry => entry.Module)];
+            unloaded = Task.WhenAll(unloading);
             retired.Clear();
             modules.Clear();
         }
 
-        await Task.WhenAll(all.Select(module => module.DisposeAsync().AsTask())).ConfigureAwait(false);
+        await Task.WhenAll(all.Select(CloseAsync).Append(WithinLimit(unloaded))).ConfigureAwait(false);
     }
+
+    private static Task CloseAsync(IModule? module) => module switch
+    {
+        WorkerModule worker => worker.DisposeAsync().AsTask(),
+        RenewableModule instances => WithinLimit(instances.RetireAsync()),
+        _ => Task.CompletedTask,
+    };
+
+    // A call or the cleanup of a C# module may never end.
+    private static Task<Task> WithinLimit(Task unloaded) => Task.WhenAny(unloaded, Task.Delay(DisposeLimit));
 
     // The folder becomes part of the declaration, so that another archive counts as other code.
     private IEnumerable<ModuleConfiguration> WithCode(PipelineConfiguration pipeline) =>
@@ -169,14 +188,14 @@ internal sealed class ModuleLoader(
         lock (gate)
         {
             running = modules.TryGetValue(module.Name, out var known) && IsSame(known.Made, module) && IsSame(codeTables, tables)
-                && known.Module is PythonModule { Workers.Status: { Failure: null, Version: not null } } ? known.Module : null;
+                && known.Module is RenewableModule or PythonModule { Workers.Status: { Failure: null, Version: not null } } ? known.Module : null;
         }
 
         if (running is not null)
         {
             try
             {
-                // The module keeps its processes, but it needs its data files to start another one.
+                // The module keeps running, but it needs its data files for another process or instance.
                 if (module.Files.Count > 0) CodeFinder.FindDataFiles(module, CodeFinder.FindFile(module.Code!, code).File, code);
                 return (running, null);
             }
@@ -187,10 +206,10 @@ internal sealed class ModuleLoader(
         }
 
         var candidate = new PreparedModule(module, tables, warn);
-        (candidate.Module, var problem) = await LoadAsync(module, tables, candidate.Warn).ConfigureAwait(false);
-        if (prepares && problem is null) Keep(candidate);
-        else if (candidate.Module is PythonModule python) await python.DisposeAsync().ConfigureAwait(false);
-        return (candidate.Module, problem);
+        var (made, problem) = await LoadAsync(module, tables, candidate.Warn).ConfigureAwait(false);
+        if (prepares && problem is null) Keep(candidate, made!);
+        else await CloseAsync(made).ConfigureAwait(false);
+        return (made, problem);
     }
 
     // The caller owns the module, even if there is a problem.
@@ -200,7 +219,7 @@ internal sealed class ModuleLoader(
         try
         {
             var made = await CreateAsync(module, tables, onWarning).ConfigureAwait(false);
-            return (made, made is PythonModule python ? await python.Workers.LoadAsync().ConfigureAwait(false) : null);
+            return (made, made is WorkerModule worker ? await worker.Workers.LoadAsync().ConfigureAwait(false) : null);
         }
         catch (ModuleLoadException wrong)
         {
@@ -208,8 +227,9 @@ internal sealed class ModuleLoader(
         }
     }
 
-    private void Keep(PreparedModule candidate)
+    private void Keep(PreparedModule candidate, IModule module)
     {
+        candidate.Module = module;
         lock (gate)
         {
             DiscardPrepared(other => other.Declared.Name == candidate.Declared.Name);
@@ -234,7 +254,7 @@ internal sealed class ModuleLoader(
             {
                 prepared.Remove(unused.Declared.Name);
                 unused.Expiry?.Dispose();
-                Retire(unused.Module);
+                Retire(unused.Take());
             }
         }
     }
@@ -245,7 +265,7 @@ internal sealed class ModuleLoader(
         {
             var made = ready?.Start() ?? CreateAsync(module, codeTables, warn).GetAwaiter().GetResult();
             if (made is IVersionedModule loaded) logger.ModuleAssemblyLoaded(module.Name, loaded.Version);
-            if (made is PythonModule python) _ = python.Workers.LoadAsync();
+            if (made is WorkerModule worker) _ = worker.Workers.LoadAsync();
             return made;
         }
         catch (ModuleLoadException wrong)
@@ -262,6 +282,7 @@ internal sealed class ModuleLoader(
         var (folder, file) = CodeFinder.FindFile(module.Code, code);
         var files = CodeFinder.FindDataFiles(module, file, code);
         var settings = CodeFinder.FillIn(module.Settings, code);
+        var (limits, log) = (limitsOf(module.Pool), new WorkerLog(module.Name, logger, onWarning, time));
         if (module.Code.Language == ModuleLanguage.Python)
         {
             if (IsWindows) throw new ModuleLoadException(WindowsAdvice);
@@ -269,36 +290,47 @@ internal sealed class ModuleLoader(
             {
                 Files = files, Declaration = ModuleVersions.Declaration(module), Sources = SourcesOf?.Invoke(module.Name),
             };
-            return new PythonModule(module, python, limitsOf(module.Pool), new WorkerLog(module.Name, logger, onWarning, time), time);
+            return new PythonModule(module, python, limits, log, time);
         }
 
-        var isHandler = module.HandlerOf is not null;
-        // A constructor that hangs cannot be stopped, so it gets a thread that can be abandoned.
-        var creation = Task.Factory.StartNew(
-            () => ModuleVersions.Create(module, files,
-                unused => ModuleAssembly.Create(file, module.Code.Name, settings, tables, isHandler, unused)),
-            CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        var csharp = new CSharpCode(file, module.Code.Name, settings, tables, files, ModuleVersions.Declaration(module))
+        {
+            IsHandler = module.HandlerOf is not null, IsVectorized = module.MaxStations > 0, SharesSettings = module.SharesSettings,
+        };
+        if (!limits.IsRehearsal || !CSharpWorker.IsSupported) return await ConstructAsync(csharp, module.CallTimeoutMs, onWarning).ConfigureAwait(false);
+        // As in the node, all calls share one instance.
+        var threads = limits.Processes * limits.Threads;
+        return new WorkerModule(module, workers => CSharpWorker.Start(csharp, threads, workers), new WorkerLimits(1, threads), log, time);
+    }
+
+    private async Task<RenewableModule> ConstructAsync(CSharpCode csharp, long callTimeoutMs, Action<string> onWarning)
+    {
+        Task<VersionedModule>? creation = null;
         try
         {
+            if (Probes && CSharpWorker.IsSupported) await CSharpWorker.ProbeAsync(csharp, time).ConfigureAwait(false);
+            // A constructor that hangs cannot be stopped, so it gets a thread that can be abandoned.
+            creation = Task.Factory.StartNew(() => ModuleVersions.Create(csharp), default, TaskCreationOptions.LongRunning, TaskScheduler.Default);
             var first = await creation.WaitAsync(WorkerGroup.StartLimit, time).ConfigureAwait(false);
             var type = HandlerModule.TypeOf(first.Code);
-            return new RenewableModule(
-                first, () => ModuleVersions.Create(module, files, unused => ModuleAssembly.CreateAgain(type, settings, tables, isHandler, unused)),
-                TimeSpan.FromMilliseconds(module.CallTimeoutMs), onWarning, time);
+            return new RenewableModule(first, () => ModuleVersions.Create(csharp, type), TimeSpan.FromMilliseconds(callTimeoutMs), onWarning, time);
         }
         catch (TimeoutException)
         {
-            throw new ModuleLoadException($"the constructor of {module.Code.Name} did not return within {WorkerGroup.StartLimit.TotalSeconds:0} s");
+            _ = creation?.ContinueWith(
+                late => RetiredCode.UnloadAsync([late.Result.Code]), default, TaskContinuationOptions.OnlyOnRanToCompletion, TaskScheduler.Default);
+            throw new ModuleLoadException($"the constructor of {csharp.TypeName} did not return within {WorkerGroup.StartLimit.TotalSeconds:0} s");
         }
     }
 
     private void Retire(IModule? module)
     {
-        if (module is IVersionedModule) ModuleAssembly.ReleaseTypes();
-        if (module is not PythonModule python) return;
-        python.Workers.Retire();
+        unloading.RemoveAll(task => task.IsCompleted);
+        if (module is RenewableModule instances) unloading.Add(instances.RetireAsync());
+        if (module is not WorkerModule worker) return;
+        worker.Workers.Retire();
         retired.RemoveAll(gone => gone.Workers is { Status.Processes.Count: 0, Waiting.Count: 0 });
-        retired.Add(python);
+        retired.Add(worker);
     }
 }
 

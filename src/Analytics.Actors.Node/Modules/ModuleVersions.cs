@@ -19,18 +19,27 @@ internal static class ModuleVersions
     public static string Declaration(ModuleConfiguration module) => $"{module.Code!.Name} {Sorted(JsonNode.Parse(module.Settings ?? "{}"))?.ToJsonString()}";
 
     /// <summary>Creates a C# module that has a declaration in the pipeline, and gives it a version.</summary>
-    /// <param name="files">The paths of the data files by name.</param>
-    /// <param name="create">Receives the list for the settings that the code does not declare, or null if such a setting is an error.</param>
-    /// <exception cref="ModuleLoadException">A file cannot be read, or it changed while the module was created.</exception>
-    public static VersionedModule Create(ModuleConfiguration declared, IReadOnlyDictionary<string, string> files, Func<List<string>?, IModule> create)
+    /// <param name="loaded">The type of an earlier instance, or null to load the assembly.</param>
+    /// <exception cref="ModuleLoadException">The code cannot be loaded, or a file cannot be read or has changed meanwhile.</exception>
+    public static VersionedModule Create(CSharpCode code, Type? loaded = null)
     {
-        var hashes = HashFiles(files);
-        List<string>? unused = declared.SharesSettings ? [] : null;
-        var module = create(unused);
-        if (VectorizedCode.Mismatch(declared, module) is { } mismatch) throw new ModuleLoadException(mismatch);
-        if (hashes.Zip(HashFiles(files)).FirstOrDefault(pair => pair.First != pair.Second).First.Name is { } changed)
-            throw new ModuleLoadException($"files: {changed} changed while the module was loading. Try again when the file is complete");
-        return new VersionedModule(module, Hash([CodeOf(module), Declaration(declared), .. hashes.Select(file => $"{file.Name} {file.Hash}")]))
+        var hashes = HashFiles(code.Files);
+        List<string>? unused = code.SharesSettings ? [] : null;
+        var module = loaded is null ? ModuleAssembly.Create(code.File, code.TypeName, code.Settings, code.Tables, code.IsHandler, unused)
+            : ModuleAssembly.CreateAgain(loaded, code.Settings, code.Tables, code.IsHandler, unused);
+        try
+        {
+            if (VectorizedCode.Mismatch(code.IsVectorized, module) is { } mismatch) throw new ModuleLoadException(mismatch);
+            if (hashes.Zip(HashFiles(code.Files)).FirstOrDefault(pair => pair.First != pair.Second).First.Name is { } changed)
+                throw new ModuleLoadException($"files: {changed} changed while the module was loading. Try again when the file is complete");
+        }
+        catch (ModuleLoadException)
+        {
+            _ = loaded is null ? RetiredCode.UnloadAsync([module]) : RetiredCode.DisposeAsync(module, null);
+            throw;
+        }
+
+        return new VersionedModule(module, Hash([CodeOf(module), code.Declaration, .. hashes.Select(file => $"{file.Name} {file.Hash}")]))
         {
             UnusedSettings = unused ?? [],
         };
@@ -45,12 +54,12 @@ internal static class ModuleVersions
     {
         IVersionedModule versioned => [versioned.Version],
         SampleModule { Version: { } version } => [version],
-        PythonModule { Workers.Status: { Version: { } newest } status } => status.Versions.Count > 0 ? status.Versions : [newest],
+        WorkerModule { Workers.Status: { Version: { } newest } status } => status.Versions.Count > 0 ? status.Versions : [newest],
         _ => [],
     };
 
     /// <summary>Returns the version that new calls get, or null.</summary>
-    public static string? NewestOf(IModule? module) => module is PythonModule python ? python.Workers.Status.Version : Of(module).SingleOrDefault();
+    public static string? NewestOf(IModule? module) => module is WorkerModule worker ? worker.Workers.Status.Version : Of(module).SingleOrDefault();
 
     // The compiler derives the module version id from the assembly's content. It identifies the loaded code, even if the file has been replaced.
     private static string CodeOf(IModule module) => $"{HandlerModule.TypeOf(module).Module.ModuleVersionId} {HandlerModule.TypeOf(module)}";

@@ -12,7 +12,7 @@ internal sealed class PreparedModule(
     ModuleConfiguration declared, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> tables, Action<string> warn)
 {
     /// <summary>How long a module waits. An apply needs this time if another node uses its whole time limit for loading.</summary>
-    public static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(2);
+    public static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(3);
 
     private readonly Lock gate = new();
     private List<string>? heldWarnings = [];
@@ -20,7 +20,7 @@ internal sealed class PreparedModule(
     public ModuleConfiguration Declared => declared;
     public IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> Tables => tables;
 
-    /// <summary>Null until the module has been created.</summary>
+    /// <summary>Set while the module waits.</summary>
     public IModule? Module { get; set; }
 
     /// <summary>Fires when <see cref="Lifetime"/> has passed.</summary>
@@ -45,6 +45,13 @@ internal sealed class PreparedModule(
             heldWarnings = null;
         }
 
-        return Module!;
+        return Take()!;
+    }
+
+    /// <summary>Hands the module over. Its warnings refer to this object, which must not keep retired code in memory.</summary>
+    public IModule? Take()
+    {
+        (var module, Module) = (Module, null);
+        return module;
     }
 }

@@ -12,9 +12,15 @@ internal sealed class RenewableModule(VersionedModule first, Func<VersionedModul
 {
     private readonly Lock gate = new();
     private readonly Renewal renewal = new(time);
+    private readonly HashSet<VersionedModule> replaced = [];
+    private readonly TaskCompletionSource idle = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile VersionedModule current = first;
     private volatile VersionedModule? candidate;
     private int callsLeft, failures;
+    private Task? unloading;
+
+    // The running calls and constructors, plus one until the module is retired. It never rises from zero.
+    private int users = 1;
 
     // A constructor or a call of the candidate may hang, so neither holds back the next candidate for longer than this.
     private (long At, TimeSpan Limit) busy;
@@ -24,13 +30,36 @@ internal sealed class RenewableModule(VersionedModule first, Func<VersionedModul
     public string Version => current.Version;
     public IReadOnlyList<string> UnusedSettings => current.UnusedSettings;
 
-    public ValueTask<ModuleResult> CallAsync(ModuleInput input, CancellationToken cancellation) => current.CallAsync(input, cancellation);
+    public async ValueTask<ModuleResult> CallAsync(ModuleInput input, CancellationToken cancellation)
+    {
+        if (!TryEnter()) throw ModuleCallException.Replaced();
+        try
+        {
+            return await current.CallAsync(input, cancellation).ConfigureAwait(false);
+        }
+        finally
+        {
+            Exit();
+        }
+    }
+
+    public bool TryEnter()
+    {
+        while (Volatile.Read(ref users) is > 0 and var count)
+            if (Interlocked.CompareExchange(ref users, count + 1, count) == count) return true;
+        return false;
+    }
+
+    public void Exit()
+    {
+        if (Interlocked.Decrement(ref users) == 0) idle.SetResult();
+    }
 
     public void Renew()
     {
         lock (gate)
         {
-            if (callsLeft > 0 || time.GetElapsedTime(busy.At) < busy.Limit || !renewal.TryBegin()) return;
+            if (callsLeft > 0 || time.GetElapsedTime(busy.At) < busy.Limit || !renewal.TryBegin() || !TryEnter()) return;
             busy = (time.GetTimestamp(), WorkerGroup.StartLimit);
         }
 
@@ -38,8 +67,11 @@ internal sealed class RenewableModule(VersionedModule first, Func<VersionedModul
         new Thread(Load) { IsBackground = true, Name = "module-renewal" }.Start();
     }
 
-    /// <summary>Disposes the instance in the background, because the module's code may block.</summary>
-    public void Close() => _ = Task.Run(() => DisposeLaterAsync(current, TimeSpan.Zero));
+    /// <summary>Disposes all instances and unloads the code after the last call. Even a stuck call delays that, because it may use native memory.</summary>
+    public Task RetireAsync()
+    {
+        lock (gate) return unloading ??= UnloadAsync();
+    }
 
     public IModule Take()
     {
@@ -88,11 +120,13 @@ internal sealed class RenewableModule(VersionedModule first, Func<VersionedModul
             renewal.Loaded(time.GetElapsedTime(begunAt));
             SetCandidate(created);
         }
+
+        Exit();
     }
 
     private void SetCandidate(VersionedModule? next)
     {
-        if (candidate is { } unused) _ = DisposeLaterAsync(unused, callTimeout);
+        if (candidate is { } unused && replaced.Add(unused)) _ = DisposeLaterAsync(unused);
         candidate = next;
         failures = 0;
         busy = default;
@@ -100,20 +134,24 @@ internal sealed class RenewableModule(VersionedModule first, Func<VersionedModul
     }
 
     // A long outage creates many instances, whose connections must not accumulate.
-    private async Task DisposeLaterAsync(VersionedModule unused, TimeSpan delay)
+    private async Task DisposeLaterAsync(VersionedModule unused)
     {
-        var instance = (unused.Code as HandlerModule)?.Handler ?? (object)unused.Code;
-        if (instance is not (IDisposable or IAsyncDisposable)) return;
-        await Task.Delay(delay, time).ConfigureAwait(false);
-        try
-        {
-            if (instance is IAsyncDisposable asynchronous) await asynchronous.DisposeAsync().ConfigureAwait(false);
-            else await Task.Factory.StartNew(((IDisposable)instance).Dispose, default, TaskCreationOptions.LongRunning, TaskScheduler.Default)
-                .ConfigureAwait(false);
-        }
-        catch (Exception failure)
-        {
-            warn($"Cannot dispose a replaced instance of module {Name}: {failure.Message}");
-        }
+        await idle.Task.WaitAsync(callTimeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        lock (gate)
+            if (idle.Task.IsCompleted || !replaced.Remove(unused)) return;
+        await RetiredCode.DisposeAsync(unused.Code, Reporter(Name, warn)).ConfigureAwait(false);
     }
+
+    private async Task UnloadAsync()
+    {
+        Exit();
+        await idle.Task.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        List<IModule> instances;
+        lock (gate) instances = [.. replaced.Union([current, candidate ?? current]).Select(instance => instance.Code)];
+        await RetiredCode.UnloadAsync(instances, Reporter(Name, warn)).ConfigureAwait(false);
+    }
+
+    // The delegate lives as long as the load context, so a reference to an instance would prevent the unloading.
+    private static Action<Exception> Reporter(string name, Action<string> warn) =>
+        failure => warn($"A replaced instance of module {name} has failed during or after its disposal: {ModuleErrors.Outcome(failure).Reason}");
 }

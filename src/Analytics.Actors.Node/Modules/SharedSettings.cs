@@ -14,7 +14,7 @@ internal static class SharedSettings
 
     private static IReadOnlyList<string> UnusedBy(IModule? module) => module switch
     {
-        PythonModule python => python.Workers.Code?.UnusedSettings ?? [],
+        WorkerModule worker => worker.Workers.Code?.UnusedSettings ?? [],
         RenewableModule versioned => versioned.UnusedSettings,
         _ => [],
     };

@@ -168,6 +168,8 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
 
     private async ValueTask<CallOutcome> RunAsync(ScheduledCall call, CancellationToken cancellation)
     {
+        var source = call.Code as IInstanceSource;
+        if (source?.TryEnter() == false) return CallOutcome.Deferred;
         if (InstanceFor(call) is not { } module) return CallOutcome.WithoutCodeFor(call.Call);
         CallOutcome outcome;
         try
@@ -183,15 +185,19 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
             outcome = ModuleErrors.Outcome(failure, module);
         }
 
-        (call.Code as IInstanceSource)?.Returned(module, outcome.IsSuccess && !cancellation.IsCancellationRequested);
+        source?.Returned(module, outcome.IsSuccess && !cancellation.IsCancellationRequested);
+        source?.Exit();
         return outcome;
     }
 
     // A replayed call has failed before, so it is no test of a new instance.
     private static IModule? InstanceFor(ScheduledCall call) => call is { Code: IInstanceSource source, Call.IsReplay: false } ? source.Take() : call.Code;
 
-    private async Task RunAsync(ScheduledCall call, CallGroup group, CancellationToken cancellation)
+    // Returns the outcomes of the stations, or else the error of the whole group.
+    private static async ValueTask<(CallOutcome[]?, CallOutcome)> CallAsync(ScheduledCall call, CallGroup group, CancellationToken cancellation)
     {
+        var source = call.Code as IInstanceSource;
+        if (source?.TryEnter() == false) return ([.. group.Calls.Select(_ => CallOutcome.Deferred)], default);
         CallOutcome[]? outcomes = null;
         CallOutcome error = default;
         var module = InstanceFor(call);
@@ -207,7 +213,14 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
             error = ModuleErrors.Outcome(failure, call.Code);
         }
 
-        (call.Code as IInstanceSource)?.Returned(module!, Array.Exists(outcomes ?? [], outcome => outcome.IsSuccess) && !cancellation.IsCancellationRequested);
+        source?.Returned(module!, Array.Exists(outcomes ?? [], outcome => outcome.IsSuccess) && !cancellation.IsCancellationRequested);
+        source?.Exit();
+        return (outcomes, error);
+    }
+
+    private async Task RunAsync(ScheduledCall call, CallGroup group, CancellationToken cancellation)
+    {
+        var (outcomes, error) = await CallAsync(call, group, cancellation).ConfigureAwait(false);
         lock (gate)
         {
             Remove(call);

@@ -28,6 +28,8 @@ internal static class GroupMessages
         return states.WrittenSpan;
     }
 
+    public static byte[] Join(IEnumerable<WorkerMessage> entries) => [.. entries.SelectMany(entry => WorkerMessages.Encode(entry, isEntry: true))];
+
     /// <summary>Splits a reply into the replies for its stations. Each entry has a message type (1 byte), a length (4 bytes) and a payload.</summary>
     /// <returns>Null if the reply is malformed.</returns>
     public static WorkerMessage[]? Split(ReadOnlySpan<byte> reply, int count)

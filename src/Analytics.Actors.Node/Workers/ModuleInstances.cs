@@ -8,6 +8,11 @@ internal interface IUnloadableModule : IModule;
 /// <summary>A module whose calls can run in different instances.</summary>
 internal interface IInstanceSource
 {
+    /// <summary>Keeps the instances from being disposed until <see cref="Exit"/>. Returns false if the module has been retired.</summary>
+    bool TryEnter();
+
+    void Exit();
+
     /// <summary>Returns the instance for the next call.</summary>
     IModule Take();
 

@@ -1,9 +1,7 @@
-using System.Diagnostics;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Node.Workers.Healing;
 
 namespace Analytics.Actors.Node.Workers;
 
@@ -24,59 +22,11 @@ internal sealed record PythonCode(string Interpreter, string Folder, string? Set
     public IReadOnlyDictionary<string, string>? Sources { get; init; }
 }
 
-/// <summary>A Python module. Its calls run in dedicated worker processes.</summary>
-internal sealed class PythonModule : IExecutorModule, IRenewable, IAsyncDisposable
+/// <summary>A Python module.</summary>
+internal sealed class PythonModule(ModuleConfiguration module, PythonCode code, WorkerLimits limits, WorkerLog log, TimeProvider time)
+    : WorkerModule(module, workers => Start(module, code with { Sources = code.Sources ?? workers.PinnedSources }, limits, workers), limits, log, time)
 {
-    private const string Replaced = "the module was reloaded before the call started. Repeat the call";
-
-    private readonly ModuleConfiguration module;
-
-    public PythonModule(ModuleConfiguration module, PythonCode code, WorkerLimits limits, WorkerLog log, TimeProvider time)
-    {
-        this.module = module;
-        Workers = new WorkerGroup(
-            limits, listener => new WorkerProcess(Start(code.Interpreter, limits), Define(code, limits.Threads), listener, module.Arrays),
-            log, time, () => WorkerProcess.MemoryShare, isVectorized: module.MaxStations > 0);
-    }
-
-    public string Name => module.Name;
-
-    public WorkerGroup Workers { get; }
-
-    ICallExecutor IExecutorModule.Executor => Workers;
-
-    public ValueTask<ModuleResult> CallAsync(ModuleInput input, CancellationToken cancellation) =>
-        CallAsync(new ModuleCall(default, module, input), cancellation);
-
-    public ValueTask<ModuleResult> CallAsync(ModuleCall call, CancellationToken cancellation)
-    {
-        var result = new TaskCompletionSource<ModuleResult>(TaskCreationOptions.RunContinuationsAsynchronously);
-        Workers.Enqueue([call], (_, report) =>
-        {
-            if (report.Outcome is not { } outcome) return;
-            if (outcome.IsSuccess) result.TrySetResult(ResultOf(outcome));
-            else result.TrySetException(new ModuleCallException(outcome.Kind == CallOutcomeKind.Deferred ? Replaced : outcome.Reason));
-        });
-        return new ValueTask<ModuleResult>(WaitForResultAsync());
-
-        async Task<ModuleResult> WaitForResultAsync()
-        {
-            await using var dropping = cancellation.Register(() => Workers.Drop(other => ReferenceEquals(other, call))).ConfigureAwait(false);
-            return await result.Task.WaitAsync(cancellation).ConfigureAwait(false);
-        }
-    }
-
-    public void Renew() => Workers.Renew();
-
-    public ValueTask DisposeAsync() => Workers.DisposeAsync();
-
-    private static ModuleResult ResultOf(in CallOutcome outcome)
-    {
-        var result = outcome.Kind == CallOutcomeKind.Nothing ? ModuleResult.NoResult(outcome.Reason) : ModuleResult.FromJson(outcome.Json);
-        return (outcome.State.IsEmpty ? result : result.WithState(outcome.State)) with { Version = outcome.Version };
-    }
-
-    private byte[] Define(PythonCode code, int threads) => System.Text.Encoding.UTF8.GetBytes(new JsonObject
+    private static byte[] Define(ModuleConfiguration module, PythonCode code, int threads) => System.Text.Encoding.UTF8.GetBytes(new JsonObject
     {
         ["place"] = module.Code!.Location,
         ["name"] = module.Code.Name,
@@ -91,23 +41,22 @@ internal sealed class PythonModule : IExecutorModule, IRenewable, IAsyncDisposab
         ["vectorized"] = module.MaxStations > 0,
         ["files"] = JsonSerializer.SerializeToNode(code.Files),
         ["declaration"] = code.Declaration,
-        ["sources"] = JsonSerializer.SerializeToNode(code.Sources ?? Workers.PinnedSources),
+        ["sources"] = JsonSerializer.SerializeToNode(code.Sources),
         ["stateBytesMax"] = ModuleResult.StateBytesMax,
     }.ToJsonString());
 
-    private ProcessStartInfo Start(string interpreter, WorkerLimits limits)
+    private static WorkerProcess Start(ModuleConfiguration module, PythonCode code, WorkerLimits limits, IWorkerListener listener)
     {
         string[] descriptors = limits.Terminal is not { } terminal ? [] : [$"{terminal.Input}", $"{terminal.Output}"];
         // As an argument, the module name appears in process listings.
-        var start = new ProcessStartInfo(interpreter, [Path.Combine(AppContext.BaseDirectory, "python", "analytics_worker.py"), Name, .. descriptors])
-        {
-            RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true, UseShellExecute = false,
-        };
-        NodeVariables.WithoutNodeVariables(start);
+        var start = NodeVariables.WithoutNodeVariables(
+            WorkerProcess.StartInfo(code.Interpreter, [Path.Combine(AppContext.BaseDirectory, "python", "analytics_worker.py"), module.Name, .. descriptors]));
         if (limits.IsRehearsal) start.Environment["ANALYTICS_REHEARSAL"] = "1";
-        return start;
+        // Otherwise hash(text) and the order of a set would depend on the process that runs the call.
+        start.Environment.TryAdd("PYTHONHASHSEED", "0");
+        // A vectorized call or a batch handler usually runs alone. BLAS libraries also read the first variable. joblib and LightGBM read the second one.
+        if (module is { MaxStations: 0, HandlerOf: null } && start.Environment.TryAdd("OMP_NUM_THREADS", $"{limits.NativeThreads}"))
+            start.Environment.TryAdd("LOKY_MAX_CPU_COUNT", $"{limits.NativeThreads}");
+        return new WorkerProcess(start, Define(module, code, limits.Threads), listener, (buffer, task) => WorkerMessages.Write(buffer, task, module.Arrays));
     }
 }
-
-/// <summary>The exception for a failed call of a Python module. The message is the first line of the error.</summary>
-internal sealed class ModuleCallException(string message) : Exception(message);

@@ -1,5 +1,4 @@
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Pipeline;
 
 namespace Analytics.Actors.Node.Workers;
 
@@ -15,7 +14,7 @@ internal interface IVersionedModule : IModule
 internal static class VectorizedCode
 {
     /// <summary>Returns why a C# module does not match the <c>vectorized</c> setting of its declaration, or null if it matches.</summary>
-    public static string? Mismatch(ModuleConfiguration declared, IModule module) => (declared.MaxStations > 0, Unwrap(module)) switch
+    public static string? Mismatch(bool isVectorized, IModule module) => (isVectorized, Unwrap(module)) switch
     {
         (true, not VectorizedModule and var code) =>
             $"the pipeline declares the module as \"vectorized\", but {code.GetType().Name} takes one station per call. "

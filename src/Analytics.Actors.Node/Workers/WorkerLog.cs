@@ -34,6 +34,9 @@ internal sealed class WorkerLog(string module, ILogger logger, Action<string> wa
         }
     }
 
+    /// <summary>Describes the first unexpected exit of a process, or is null.</summary>
+    public string? FirstDeath { get; private set; }
+
     public IReadOnlyList<ConversionLoss> Losses
     {
         get { lock (gate) return [.. losses.Values]; }
@@ -79,11 +82,14 @@ internal sealed class WorkerLog(string module, ILogger logger, Action<string> wa
         return line;
     }
 
-    public void Died(int process, string how, int running) =>
+    public void Died(int process, string how, int running)
+    {
+        FirstDeath ??= how;
         Note("died", true,
             $"Worker process {process} of module {module} died."
             + (running == 0 ? "" : running == 1 ? " Its running call is retried." : $" Its {running} running calls are retried.")
             + $" Cause: {how}");
+    }
 
     public void Hung(int process, string stations, TimeSpan after) =>
         Note("hung", true,

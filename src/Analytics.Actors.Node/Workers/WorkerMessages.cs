@@ -128,6 +128,18 @@ internal static class WorkerMessages
         }
     }
 
+    /// <summary>Encodes a message from a worker.</summary>
+    /// <param name="isEntry">True for a station's entry in the reply of a vectorized call, which has no number and no duration.</param>
+    public static byte[] Encode(in WorkerMessage message, bool isEntry)
+    {
+        byte[] call = isEntry ? [] : [.. Bytes(message.Number), .. Bytes((uint)Math.Min(uint.MaxValue, message.Ran.TotalMicroseconds))];
+        byte[] state = message.State.IsEmpty ? [] : [.. Bytes((uint)message.State.Length), .. message.State.Span];
+        var kind = (byte)((byte)message.Kind | (state.Length == 0 ? 0 : HasState));
+        return [kind, .. call, .. Bytes((uint)(state.Length + message.Payload.Length)), .. state, .. message.Payload];
+
+        static byte[] Bytes(uint number) => [(byte)number, (byte)(number >> 8), (byte)(number >> 16), (byte)(number >> 24)];
+    }
+
     /// <summary>Decodes a message type and its payload. Returns null if the payload is malformed.</summary>
     public static WorkerMessage? Decode(byte kind, ReadOnlySpan<byte> payload)
     {

@@ -4,7 +4,6 @@ using System.Diagnostics;
 using System.Runtime.InteropServices;
 using System.Text;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Pipeline;
 
 namespace Analytics.Actors.Node.Workers;
 
@@ -22,6 +21,9 @@ internal sealed partial class WorkerProcess : IWorker
 
     private static readonly TimeSpan EndsAfterExit = TimeSpan.FromSeconds(1);
 
+    // The .NET runtime prints the cause of a crash first, and then a long stack trace.
+    private static readonly string[] CrashHeadings = ["Stack overflow.", "Unhandled exception. ", "Process terminated.", "Fatal error."];
+
     private static readonly MachineMemory Memory = new();
 
     // The number of worker processes of all modules in this program.
@@ -29,7 +31,7 @@ internal sealed partial class WorkerProcess : IWorker
 
     private readonly ProcessStartInfo start;
     private readonly IWorkerListener listener;
-    private readonly ArrayFields? arrays;
+    private readonly Action<ArrayBufferWriter<byte>, WorkerTask> encode;
     private readonly object gate = new();
     private readonly Queue<string> lastLines = new();
     private readonly long oomKillsBefore = Memory.OomKills;
@@ -37,15 +39,16 @@ internal sealed partial class WorkerProcess : IWorker
     private Process? process;
     private bool isEnding;
     private bool isKilled;
+    private bool hasCrashHeading;
     private int hasEnded;
 
     /// <param name="definition">The definition of the module to run, which is sent as the first message.</param>
-    /// <param name="arrays">Set if the module receives NumPy arrays.</param>
-    public WorkerProcess(ProcessStartInfo start, byte[] definition, IWorkerListener listener, ArrayFields? arrays = null)
+    /// <param name="encode">Appends a message in the format that the worker reads.</param>
+    public WorkerProcess(ProcessStartInfo start, byte[] definition, IWorkerListener listener, Action<ArrayBufferWriter<byte>, WorkerTask> encode)
     {
         this.start = start;
         this.listener = listener;
-        this.arrays = arrays;
+        this.encode = encode;
         outgoing.Add(new WorkerTask(WorkerRequest.Define, Definition: definition));
         new Thread(Run, StackBytes) { IsBackground = true, Name = "worker-answers" }.Start();
     }
@@ -70,6 +73,11 @@ internal sealed partial class WorkerProcess : IWorker
             }
         }
     }
+
+    public static ProcessStartInfo StartInfo(string program, IEnumerable<string> arguments) => new(program, arguments)
+    {
+        RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true, UseShellExecute = false,
+    };
 
     public void Call(uint number, ModuleInput input, string? traceParent) =>
         Send(new WorkerTask(traceParent is null ? WorkerRequest.Call : WorkerRequest.TracedCall, number, input, TraceParent: traceParent));
@@ -209,7 +217,7 @@ internal sealed partial class WorkerProcess : IWorker
 
                 foreach (var task in taken)
                 {
-                    WorkerMessages.Write(buffer, task, arrays);
+                    encode(buffer, task);
                     if (buffer.WrittenCount >= PieceBytes) Flush();
                 }
 
@@ -265,8 +273,14 @@ internal sealed partial class WorkerProcess : IWorker
         if (line.Length == 0) return;
         lock (lastLines)
         {
-            if (lastLines.Count == LinesKept) lastLines.Dequeue();
-            lastLines.Enqueue(line);
+            if (Array.Exists(CrashHeadings, heading => line.StartsWith(heading, StringComparison.Ordinal)))
+            {
+                hasCrashHeading = true;
+                lastLines.Clear();
+            }
+
+            if (!hasCrashHeading && lastLines.Count == LinesKept) lastLines.Dequeue();
+            if (lastLines.Count < LinesKept && line.AsSpan().ContainsAnyExcept('-')) lastLines.Enqueue(line.TrimStart());
         }
 
         listener.OnOutput(this, line);

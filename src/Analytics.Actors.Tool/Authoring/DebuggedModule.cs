@@ -25,15 +25,15 @@ internal sealed partial class DebuggedModule : IAsyncDisposable
     private readonly bool isTerminal;
 
     private DebuggedModule(
-        PipelineConfiguration pipeline, ModuleConfiguration module, CodeOptions code, bool readsStandardInput, TextWriter error)
+        PipelineConfiguration pipeline, ModuleConfiguration module, NodeOptions options, bool readsStandardInput, TextWriter error)
     {
         input = readsStandardInput ? OpenTerminal() : Duplicate(StandardInput);
         output = Duplicate(StandardError);
         isTerminal = tcgetattr((int)input.DangerousGetHandle(), terminalModes) == 0;
-        var limits = new WorkerLimits(
-            1, 1) { Terminal = new WorkerTerminal((int)input.DangerousGetHandle(), (int)output.DangerousGetHandle()) };
+        var terminal = new WorkerTerminal((int)input.DangerousGetHandle(), (int)output.DangerousGetHandle());
+        var limits = options.WorkersOf(module.Pool) with { Processes = 1, Threads = 1, Terminal = terminal };
         var alone = new Dictionary<string, ModuleConfiguration> { [module.Name] = module with { Handler = null } };
-        loaded = LocalModules.Load(pipeline with { Modules = alone }, code, error, _ => limits, _ => { });
+        loaded = LocalModules.Load(pipeline with { Modules = alone }, options.Code, error, _ => limits, _ => { });
     }
 
     public PythonModule Module => loaded.ByName.Values.OfType<PythonModule>().Single();
@@ -42,7 +42,7 @@ internal sealed partial class DebuggedModule : IAsyncDisposable
     /// <param name="readsStandardInput">True if the records come from standard input, so that the debugger must open the terminal.</param>
     /// <exception cref="BadArgumentsException">The module cannot be debugged or loaded.</exception>
     public static async Task<DebuggedModule> LoadAsync(
-        PipelineConfiguration pipeline, string name, CodeOptions code, bool readsStandardInput, TextWriter error,
+        PipelineConfiguration pipeline, string name, NodeOptions options, bool readsStandardInput, TextWriter error,
         CancellationToken cancellation)
     {
         if (pipeline.Modules[name] is not { Code.Language: ModuleLanguage.Python } module)
@@ -52,7 +52,7 @@ internal sealed partial class DebuggedModule : IAsyncDisposable
         }
 
         if (OperatingSystem.IsWindows()) throw new BadArgumentsException($"Cannot load module {name}: {ModuleLoader.WindowsAdvice}");
-        var debugged = new DebuggedModule(pipeline, module, code, readsStandardInput, error);
+        var debugged = new DebuggedModule(pipeline, module, options, readsStandardInput, error);
         try
         {
             using var interrupts = StopSignals.LeaveInterruptsToChild();

@@ -29,8 +29,5 @@ internal static class SelfLauncher
     }
 
     /// <summary>Returns the start information for an executable file.</summary>
-    public static ProcessStartInfo At(string file, IEnumerable<string> arguments) => NodeVariables.WithoutNodeVariables(new ProcessStartInfo(file, arguments)
-    {
-        RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true, UseShellExecute = false,
-    });
+    public static ProcessStartInfo At(string file, IEnumerable<string> arguments) => NodeVariables.WithoutNodeVariables(WorkerProcess.StartInfo(file, arguments));
 }

@@ -144,7 +144,7 @@ internal sealed class NodeModules(ModuleLoader loader, CodeCache archives, NodeD
     {
         foreach (var declared in of.Modules.Values.Where(module => module is { Enabled: true, Code: null }))
         {
-            if (dependencies.Modules.GetValueOrDefault(declared.Name) is { } code && VectorizedCode.Mismatch(declared, code) is { } problem)
+            if (dependencies.Modules.GetValueOrDefault(declared.Name) is { } code && VectorizedCode.Mismatch(declared.MaxStations > 0, code) is { } problem)
                 yield return (declared.Name, problem);
         }
     }

@@ -38,6 +38,9 @@ internal sealed class Rehearsal(IRehearsedVersion current, IRehearsedVersion nex
     /// <summary>Returns true while live calls wait for a worker.</summary>
     public Func<bool> MustYield { get; init; } = () => false;
 
+    /// <summary>Returns true if further calls cannot change the verdict.</summary>
+    public Func<bool> IsDecided { get; init; } = () => false;
+
     /// <summary>The number of stations whose calls have ended.</summary>
     public int Stations { get; private set; }
 
@@ -52,7 +55,7 @@ internal sealed class Rehearsal(IRehearsedVersion current, IRehearsedVersion nex
         List<string> warnings = [];
         try
         {
-            for (var (first, size) = (0, 1); first < stations.Count && !IsLate;)
+            for (var (first, size) = (0, 1); first < stations.Count && !IsLate && !IsDecided();)
             {
                 await YieldAsync(stop.Token).ConfigureAwait(false);
                 var chunkAt = time.GetTimestamp();
@@ -63,7 +66,7 @@ internal sealed class Rehearsal(IRehearsedVersion current, IRehearsedVersion nex
                 size = Math.Clamp(took >= ChunkTime ? size / 2 : next.HasGroups && took < ChunkTime / 4 ? 16 * size : 2 * size, 1, ChunkMax);
             }
 
-            await ConfirmAsync(stop.Token).ConfigureAwait(false);
+            if (!IsDecided()) await ConfirmAsync(stop.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
@@ -111,7 +114,8 @@ internal sealed class Rehearsal(IRehearsedVersion current, IRehearsedVersion nex
             if (next.HasGroups) groupOf[station.Id] = chunk;
             foreach (var pair in pairs.Values) Add(station, pair);
             // Each further station that hangs would cost another timeout.
-            if (IsLate && pairs.Values.Any(pair => pair.New.IsSlow || pair.Current?.IsSlow == true)) await stop.CancelAsync().ConfigureAwait(false);
+            if (IsDecided() || (IsLate && pairs.Values.Any(pair => pair.New.IsSlow || pair.Current?.IsSlow == true)))
+                await stop.CancelAsync().ConfigureAwait(false);
         }
 
         cancellation.ThrowIfCancellationRequested();

@@ -19,14 +19,14 @@ internal sealed class RehearsalService(NodeContext node, SupervisedPool? pool)
     public IEnumerable<RehearsalProgress> Progress => running.Select(one => one.Value with { Done = one.Key.Stations });
 
     /// <summary>Compares a candidate with the running version, on the sampled stations of these shards.</summary>
-    /// <returns>The modules that cannot be loaded, and the comparison if there are none.</returns>
+    /// <returns>The modules that cannot be loaded or would end the node, and the comparison if there are none.</returns>
     public async Task<(CodeCheck Check, RehearsalReport Report)> RehearseAsync(
         PipelineConfiguration candidate, IReadOnlySet<int> shards, CancellationToken cancellation)
     {
         var pipeline = node.Pipeline;
         await using var next = new RehearsedVersion(node, candidate, isRunning: false);
         var problems = await next.LoadAsync(candidate.Modules.Keys, withHandlers: true, cancellation).ConfigureAwait(false);
-        problems.AddRange(node.Modules.CheckInstalled(candidate));
+        problems = [.. next.Crashes.UnionBy(problems, problem => problem.Module), .. node.Modules.CheckInstalled(candidate)];
         if (problems.Count > 0) return (new CodeCheck(problems, []), new RehearsalReport());
 
         var changed = RehearsalScope.FindChanged(pipeline, candidate, next.IsRunning);
@@ -41,14 +41,19 @@ internal sealed class RehearsalService(NodeContext node, SupervisedPool? pool)
         var stations = new StoredStations(node.Dependencies.Store, node.Options, pipeline);
         var (sample, total) = await stations.SampleAsync(SampledTopics(candidate, scope.Modules), cancellation).ConfigureAwait(false);
         sample.RemoveAll(station => !shards.Contains(node.Options.ShardOf(station).Value));
-        var rehearsal = new Rehearsal(current, next, changed, TimeProvider.System) { MustYield = HasWaitingCalls };
+        var rehearsal = new Rehearsal(current, next, changed, TimeProvider.System) { MustYield = HasWaitingCalls, IsDecided = () => next.Crashes.Count > 0 };
         running[rehearsal] = new RehearsalProgress(candidate.Deployment.Archive, 0, sample.Count);
         try
         {
             var report = await rehearsal.RunAsync(sample, stations.ReadAsync, cancellation).ConfigureAwait(false);
+            if (next.Crashes is [_, ..] crashes) return (new CodeCheck(crashes, []), new RehearsalReport());
             var windowed = RehearsalScope.WithDependents(candidate, scope.Modules.Where(name => candidate.Modules[name].Span is not null));
             var modules = report.Modules.Select(module => module with { Partial = windowed.Exists(one => one.Name == module.Module) });
-            return (CodeCheck.Empty, report with { Modules = [.. modules], StationsTotal = total, NotCompared = notes, Libraries = [.. next.Libraries] });
+            return (CodeCheck.Empty, report with
+            {
+                Modules = [.. modules], StationsTotal = total, NotCompared = notes, Libraries = [.. next.Libraries],
+                Losses = [.. next.Losses.Select(loss => new RehearsedLoss(loss.Id, loss.Text, current.Losses.Any(known => known.Id == loss.Id)))],
+            });
         }
         finally
         {

@@ -39,7 +39,6 @@ internal sealed class RehearsedVersion : IRehearsedVersion, IAsyncDisposable
     private readonly PipelineConfiguration pipeline;
     private readonly ModuleLoader loader;
     private readonly ModulePool pool;
-    private readonly HashSet<RenewableModule> instances = [];
     private readonly Dictionary<string, SemaphoreSlim> slots = new(StringComparer.Ordinal);
     private readonly Dictionary<string, GroupCollector> groups = new(StringComparer.Ordinal);
     private Dictionary<string, IModule> code = [];
@@ -67,6 +66,16 @@ internal sealed class RehearsedVersion : IRehearsedVersion, IAsyncDisposable
         from library in (code.GetValueOrDefault(module) as PythonModule)?.Workers.Code?.Libraries ?? []
         select new LibraryVersion(node.Options.NodeId, module, library.Key, library.Value);
 
+    public IEnumerable<ConversionLoss> Losses => code.Values.OfType<WorkerModule>().SelectMany(module => module.Log.Losses);
+
+    /// <summary>The C# modules whose process has died. That process would have been the node.</summary>
+    public List<(string Module, string Problem)> Crashes =>
+    [
+        .. from module in code.Values.OfType<WorkerModule>()
+           where module is not PythonModule && module.Log.FirstDeath is not null
+           select (module.Name, $"the code would end the node. It was rehearsed in a separate process, and {module.Log.FirstDeath}"),
+    ];
+
     /// <summary>Returns true if a module or batch handler has the version that the node runs.</summary>
     public bool IsRunning(string name) =>
         ModuleVersions.NewestOf(code.GetValueOrDefault(name)) == ModuleVersions.NewestOf(node.Modules.All.GetValueOrDefault(name));
@@ -80,7 +89,6 @@ internal sealed class RehearsedVersion : IRehearsedVersion, IAsyncDisposable
         await node.Archives.FetchAsync(pipeline.Deployment, cancellation).ConfigureAwait(false);
         // The constructor of a C# module can block.
         var loaded = await Task.Run(() => loader.Use(pipeline with { Modules = declared }), cancellation).ConfigureAwait(false);
-        instances.UnionWith(loaded.Values.OfType<RenewableModule>());
         code = node.Modules.InstalledFor(pipeline);
         List<(string, string)> problems = [];
         foreach (var (name, module) in loaded)
@@ -125,8 +133,6 @@ internal sealed class RehearsedVersion : IRehearsedVersion, IAsyncDisposable
     {
         pool.Dispose();
         await loader.DisposeAsync().ConfigureAwait(false);
-        foreach (var instance in instances) instance.Close();
-        if (instances.Count > 0) ModuleAssembly.ReleaseTypes();
         node.Archives.Hold(this, null);
     }
 

@@ -37,8 +37,8 @@ internal sealed class NodePeers : IDisposable
     /// <summary>The default time that a cluster-wide request waits for each node.</summary>
     public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>The timeout for requests that make a node load a module's code. It covers the start timeout of a worker.</summary>
-    public static readonly TimeSpan LoadLimit = WorkerGroup.StartLimit + TimeSpan.FromSeconds(5);
+    /// <summary>The timeout for requests that make a node load a module's code. A C# constructor runs twice.</summary>
+    public static readonly TimeSpan LoadLimit = (2 * WorkerGroup.StartLimit) + TimeSpan.FromSeconds(5);
 
     /// <summary>A node that has sent no heartbeat for this long is not queried. It is reported as unreachable immediately.</summary>
     public const long MaxSilenceMs = 60_000;

@@ -63,7 +63,7 @@ internal static class ConfigCheck
     private static IReadOnlyList<ConfigurationProblem> CheckCode(string pipelinePath, PipelineConfiguration pipeline, CodeOptions code)
     {
         var problems = new ConfigurationProblems(pipelinePath);
-        var loader = new ModuleLoader(code, _ => new WorkerLimits(1, 1), NullLogger.Instance, _ => { }, TimeProvider.System);
+        var loader = new ModuleLoader(code, _ => new WorkerLimits(1, 1), NullLogger.Instance, _ => { }, TimeProvider.System) { Probes = true };
         foreach (var (module, problem) in loader.CheckAsync(pipeline).GetAwaiter().GetResult())
         {
             const string Files = "files: ";

@@ -178,7 +178,7 @@ internal sealed class TryCommand
         configured = log?.Select([wanted]) ?? OfflineModules.Only(configured, [wanted], withDependencies: isRecorded);
         var isPast = isRecorded || log is not null;
         await using var debugged = !parse.GetValue(debug) ? null
-            : await DebuggedModule.LoadAsync(configured, wanted, options.Code, ReadsStandardInput(parse), error, cancellation)
+            : await DebuggedModule.LoadAsync(configured, wanted, options, ReadsStandardInput(parse), error, cancellation)
                 .ConfigureAwait(false);
         // A debugged call must run only once, so it cannot be the call that shows whether the module keeps state.
         HashSet<string> stateful = debugged?.Module.Workers.Code is { TakesState: true } ? [wanted] : [];

@@ -19,9 +19,11 @@ internal sealed record RehearsalReport
     /// <summary>The versions of the libraries that the new code imports.</summary>
     public IReadOnlyList<LibraryVersion> Libraries { get; init; } = [];
 
+    public IReadOnlyList<RehearsedLoss> Losses { get; init; } = [];
+
     public bool HasFailures => Has(Findings.Rejected);
 
-    public bool IsSuspicious => Warnings.Count > 0 || Has(Findings.Suspicious);
+    public bool IsSuspicious => Warnings.Count > 0 || Losses.Any(loss => !loss.Known) || Has(Findings.Suspicious);
 
     /// <summary>Adds up the reports of the nodes, and judges the differences.</summary>
     public static RehearsalReport Merge(IReadOnlyList<RehearsalReport> parts)
@@ -40,6 +42,7 @@ internal sealed record RehearsalReport
             Warnings = [.. parts.SelectMany(part => part.Warnings).Union(mismatches)],
             NotCompared = [.. parts.SelectMany(part => part.NotCompared).Union(modules.Select(DescribeMissingEvidence).OfType<string>())],
             Libraries = libraries,
+            Losses = [.. parts.SelectMany(part => part.Losses).OrderByDescending(loss => loss.Known).DistinctBy(loss => loss.Id)],
         };
     }
 
@@ -53,5 +56,9 @@ internal sealed record RehearsalReport
 
     private bool Has(string severity) => Modules.Any(module => module.Differences.Exists(difference => difference.Severity == severity));
 }
+
+/// <summary>A lossy conversion of the new code.</summary>
+/// <param name="Known">True if the current code has it too.</param>
+internal sealed record RehearsedLoss(string Id, string Text, bool Known);
 
 internal sealed record LibraryVersion(string Node, string Module, string Name, string Version);

@@ -26,6 +26,7 @@ internal static class RehearsalText
         }
 
         foreach (var gap in report.NotCompared) yield return Tables.Visible($"Not compared: {gap}");
+        foreach (var loss in report.Losses) yield return Tables.Visible($"Warning{(loss.Known ? " (also in the current version)" : "")}: {loss.Text}");
         foreach (var warning in report.Warnings) yield return Tables.Visible($"Warning: {warning}");
     }
 

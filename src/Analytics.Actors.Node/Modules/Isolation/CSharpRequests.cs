@@ -1,0 +1,66 @@
+using System.Buffers;
+using System.Text.Json;
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Windows;
+using Analytics.Actors.Core.Windows.Shaping;
+using Analytics.Actors.Node.Workers;
+
+namespace Analytics.Actors.Node.Modules.Isolation;
+
+/// <summary>
+/// The messages to a <see cref="CSharpWorker"/>, as JSON Lines. Unlike a Python module, a C# module sees the fragments of its input. The replies have
+/// the format of <see cref="WorkerMessages"/>.
+/// </summary>
+internal static class CSharpRequests
+{
+    public static byte[] Define(CSharpCode code, int threads) => JsonSerializer.SerializeToUtf8Bytes(new Definition(code, threads));
+
+    public static void Write(ArrayBufferWriter<byte> buffer, WorkerTask task)
+    {
+        var inputs = task.Inputs ?? (task.Input is null ? [] : [task.Input]);
+        buffer.Write(task.Definition ?? JsonSerializer.SerializeToUtf8Bytes(new Request(task.Kind, task.Number, [.. inputs.Select(Input.Of)])));
+        buffer.Write("\n"u8);
+    }
+
+    /// <param name="Threads">The number of concurrent calls. With 0, the worker disposes the module before it replies.</param>
+    public sealed record Definition(CSharpCode Code, int Threads);
+
+    public sealed record Request(WorkerRequest Kind, uint Number, Input[] Inputs);
+
+    public sealed record Input(string Station, long TimeMs, Topic[] Topics, DataQuality Quality, EventSpan? Span, ReadOnlyMemory<byte> State)
+    {
+        public static Input Of(ModuleInput input) =>
+            new(input.Station, input.TimeMs, [.. input.Fragments.Select(Topic.Of)], input.Quality, input.Span, input.State);
+
+        public ModuleInput Restore() =>
+            new(Station, TimeMs, Array.ConvertAll(Topics, topic => topic.Restore()), Quality) { Span = Span, State = State, IsRehearsal = true };
+    }
+
+    public sealed record Topic(string Name, byte[]? Json, Dictionary<string, DateTime[]> Times)
+    {
+        public static Topic Of(TopicFragment topic)
+        {
+            Dictionary<string, DateTime[]> times = [];
+            foreach (var name in topic.Fragment?.Names ?? [])
+                if (topic.Fragment!.TryGetTimes(name, out var found)) times[name] = found.ToArray();
+            return new Topic(topic.Topic, topic.Fragment?.ToJsonObject(), times);
+        }
+
+        public TopicFragment Restore() => new(Name, Json is null ? null : new Fragment(JsonFragment.Parse(Json), Times));
+    }
+
+    private sealed class Fragment(JsonFragment fields, Dictionary<string, DateTime[]> periods) : InputFragment
+    {
+        public override IReadOnlyList<string> Names => fields.Names;
+
+        public override ReadOnlyMemory<byte> GetJson(string name) => fields.GetJson(name);
+
+        public override bool TryGetSeries(string name, out NumericSeries series) => fields.TryGetSeries(name, out series);
+
+        public override bool TryGetTimes(string name, out ReadOnlyMemory<DateTime> times)
+        {
+            times = periods.GetValueOrDefault(name);
+            return periods.ContainsKey(name);
+        }
+    }
+}
