@@ -31,6 +31,9 @@ internal sealed class ImportLog(ImportSource source)
 
     public bool IsUnknown(string key) => source.IsUnknown(key);
 
+    /// <summary>Returns true if a section may have keys that could not be read.</summary>
+    public bool IsIncomplete(string section) => IsUnknown(section) || source.Remarks.ContainsKey(section);
+
     /// <summary>Passes the name, the path and the value of each field of a section to an action.</summary>
     public void Each(string section, JsonNode? value, Action<string, string, JsonNode?> take)
     {

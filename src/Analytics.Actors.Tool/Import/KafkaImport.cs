@@ -13,12 +13,17 @@ internal sealed class KafkaImport(ImportLog log)
 
     private readonly JsonObject kafka = [];
     private readonly Dictionary<string, JsonObject> options = new(StringComparer.Ordinal) { ["common"] = [], ["consumer"] = [], ["producer"] = [] };
+    private string? reset;
+    private bool isResetUnknown, isGroupUnknown;
 
     /// <summary>The library's consumer group, or null if it is unknown.</summary>
     public string? Group { get; private set; }
 
-    /// <summary>The value of <c>auto_offset_reset</c>. The default is that of kafka-python.</summary>
-    public string Reset { get; private set; } = "latest";
+    /// <summary>The value of <c>auto_offset_reset</c>, or null if it is unknown. A consumer that does not set it has the default of kafka-python.</summary>
+    public string? Reset => reset ?? (isResetUnknown || Group is null ? null : "latest");
+
+    /// <summary>The <c>start</c> of the topics, or null if the file does not tell. With an unknown group, only <c>earliest</c> skips nothing.</summary>
+    public string? Start => Group is not null ? $"group:{Group}" : isGroupUnknown && Reset == "latest" ? null : Reset;
 
     public JsonObject Write()
     {
@@ -26,12 +31,18 @@ internal sealed class KafkaImport(ImportLog log)
         return kafka;
     }
 
-    /// <param name="section">The enclosing section of the option, or null in a flat configuration.</param>
-    public void TakeOption(string key, string path, JsonNode? value, string? section)
+    /// <param name="section">The name of a nested section, or null for the whole configuration.</param>
+    public void TakeOptions(string path, JsonNode? value, string? section = null)
+    {
+        isResetUnknown |= section is null or "consumer" && log.IsIncomplete(path);
+        log.Each(path, value, (key, innerPath, innerValue) => TakeOption(key, innerPath, innerValue, section));
+    }
+
+    private void TakeOption(string key, string path, JsonNode? value, string? section)
     {
         if (section is null && Sections.Contains(key))
         {
-            log.Each(path, value, (inner, innerPath, innerValue) => TakeOption(inner, innerPath, innerValue, key));
+            TakeOptions(path, value, key);
             return;
         }
 
@@ -51,15 +62,20 @@ internal sealed class KafkaImport(ImportLog log)
                     log.Refuse(path, $"all Kafka clients of a node use the same brokers, and kafka.bootstrapServers is already set to {known}");
                 else log.Take(path, "node: kafka.bootstrapServers", () => kafka["bootstrapServers"] = servers, "KAFKA_BOOTSTRAP_SERVERS");
                 break;
-            case "group_id" when isUnknown: log.NotKnown(path,
-                "pipeline: \"start\": \"group:ID\" on every source topic, which is required to resume from the old group's committed offsets"); break;
-            case "group_id": log.Take(path, "pipeline: \"start\" on every source topic", () => Group = text); break;
-            case "auto_offset_reset" when isUnknown: log.NotKnown(path, "pipeline: \"startFallback\" on every source topic"); break;
-            case "auto_offset_reset" when text is "latest" or "largest" or "earliest" or "smallest":
-                log.Take(path, "pipeline: where a partition without a committed offset starts",
-                    () => Reset = text is "latest" or "largest" ? "latest" : "earliest");
+            case "group_id" when isUnknown:
+                isGroupUnknown = true;
+                log.NotKnown(path,
+                    "pipeline: \"start\": \"group:ID\" on every source topic, which is required to resume from the old group's committed offsets");
                 break;
-            case "auto_offset_reset": log.Refuse(path, $"must be \"earliest\" or \"latest\", not \"{text}\""); break;
+            case "group_id": log.Take(path, "pipeline: \"start\" on every source topic", () => Group = text); break;
+            case "auto_offset_reset": TakeReset(path, text); break;
+            case "ssl_check_hostname":
+                const string Check = "ssl.endpoint.identification.algorithm";
+                log.Take(path, $"node: kafka.common \"{Check}\"", () => options["common"][Check] = text is "false" or "0" ? "none" : "https",
+                    OptionVariable("common", Check));
+                break;
+            case "max_request_size": log.NotNeeded(
+                path, "the node setting \"maxRecordBytes\" and the output topic's max.message.bytes limit the size of an upload"); break;
             case "enable_auto_commit" when text == "true": log.Refuse(
                 path, "auto-commit is not supported; offsets are committed only after processing"); break;
             case "enable_auto_commit" or "auto_commit_interval_ms": log.NotNeeded(path, "offsets are always committed after processing"); break;
@@ -87,11 +103,20 @@ internal sealed class KafkaImport(ImportLog log)
                         "Spring listener settings do not apply; a node consumes records in batches and stores offsets together with the state");
                 else if (KafkaNames.Of(key, section) is not var (name, where))
                     log.Refuse(path,
-                        "not a known kafka-python option. Put librdkafka options under kafka.common, kafka.consumer or kafka.producer");
+                        "has no known equivalent. Put librdkafka options under kafka.common, kafka.consumer or kafka.producer");
                 else if (!isUnknown && KafkaOptionRules.Check(name, text) is { } rule) log.Refuse(path, $"{name} {rule}");
                 else log.Take(path, $"node: kafka.{where} \"{name}\"", () => options[where][name] = text, OptionVariable(where, name));
                 break;
         }
+    }
+
+    private void TakeReset(string path, string text)
+    {
+        reset = text.ToLowerInvariant() switch { "latest" or "largest" => "latest", "earliest" or "smallest" => "earliest", _ => null };
+        isResetUnknown |= reset is null;
+        if (log.IsUnknown(path)) log.NotKnown(path, "pipeline: \"startFallback\" on every source topic");
+        else if (reset is null) log.Refuse(path, $"must be \"earliest\" or \"latest\", not \"{text}\"");
+        else log.Take(path, "pipeline: where a partition without a committed offset starts", () => { });
     }
 
     private static string OptionVariable(string section, string name) =>

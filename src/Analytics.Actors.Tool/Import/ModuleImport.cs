@@ -7,8 +7,7 @@ namespace Analytics.Actors.Tool.Import;
 /// <summary>The place where an imported module expects its callback.</summary>
 /// <param name="File">The name of the Python file, without its extension.</param>
 /// <param name="HasInput">False if the imported file names no topic and no dependency of the module.</param>
-/// <param name="UndeclaredInputs">The output topics of dependencies that have no declaration, and thus no <c>start</c>.</param>
-internal sealed record CallbackPlace(string Module, string File, bool HasInput, IReadOnlyList<string> UndeclaredInputs)
+internal sealed record CallbackPlace(string Module, string File, bool HasInput)
 {
     public const string Function = "callback";
 
@@ -32,9 +31,8 @@ internal sealed class ModuleImport(ImportLog log, JsonObject shipped, IReadOnlyL
     /// <summary>The topics that the requested shipped modules read.</summary>
     public IEnumerable<string> TopicsOfModels => models.SelectMany(model => ShippedList(model, "topics"));
 
-    /// <summary>The output topics of the dependencies that another service is likely to run.</summary>
-    public IEnumerable<string> ExternalOutputs => modules.SelectMany(module => module.Value.DependsOn
-        .Where(dependency => !modules[dependency].HasInput || module.Key == ownName || models.Contains(module.Key))).Select(OutputOf);
+    /// <summary>The output topics of all dependencies. Any of them may stay in the library, and its topic then needs a <c>start</c>.</summary>
+    public IEnumerable<string> DependencyOutputs => modules.Values.SelectMany(module => module.DependsOn).Select(OutputOf);
 
     public bool IsModel(string module) => models.Contains(module);
 
@@ -79,10 +77,15 @@ internal sealed class ModuleImport(ImportLog log, JsonObject shipped, IReadOnlyL
         else log.Take(path, "pipeline: an entry of \"modules\"", () => Name(ownName = Text(value)));
     }
 
-    public void TakeDependencies(string module, string path, JsonNode? value)
+    public void TakeDependencies(string section, JsonNode? value)
+    {
+        hasDependencies |= value is not null || log.IsUnknown(section);
+        log.Each(section, value, TakeDependenciesOf);
+    }
+
+    private void TakeDependenciesOf(string module, string path, JsonNode? value)
     {
         Name(module);
-        hasDependencies = true;
         if (log.SkipsNone(path, value)) return;
         if (value is not JsonArray && !log.IsUnknown(path)) log.Refuse(path, "must be a list of modules");
         else if (models.Contains(module)) log.NotNeeded(path, "the shipped module keeps its own dependencies");
@@ -113,24 +116,22 @@ internal sealed class ModuleImport(ImportLog log, JsonObject shipped, IReadOnlyL
         }
     }
 
-    /// <param name="declared">The topics of the pipeline.</param>
-    public JsonObject Write(JsonObject declared) => new(modules.Keys.Select(name => KeyValuePair.Create(name, (JsonNode?)Declare(name, declared))));
+    public JsonObject Write() => new(modules.Keys.Select(name => KeyValuePair.Create(name, (JsonNode?)Declare(name))));
 
-    private JsonObject Declare(string name, JsonObject declared)
+    private JsonObject Declare(string name)
     {
-        var declaration = models.Contains(name) ? ShippedModel(name) : OwnModule(name, declared);
+        var declaration = models.Contains(name) ? ShippedModel(name) : OwnModule(name);
         declaration["output"] = OutputOf(name);
         declaration["uploadFormat"] = "legacy";
         if (modules[name].Output is null) log.Added.Add($"pipeline: modules.{name}.output: {OutputOf(name)}, because no other output topic is known");
         return declaration;
     }
 
-    private JsonObject OwnModule(string name, JsonObject declared)
+    private JsonObject OwnModule(string name)
     {
         var module = modules[name];
         var file = $"{(name is [>= '0' and <= '9', ..] ? "_" : "")}{name.Replace('-', '_')}_service";
-        var undeclared = module.DependsOn.Select(OutputOf).Where(topic => !declared.ContainsKey(topic));
-        var callback = new CallbackPlace(name, file, module.HasInput, [.. undeclared]);
+        var callback = new CallbackPlace(name, file, module.HasInput);
         // Without code, enabling a module would run the built-in model of the same name.
         var declaration = new JsonObject { ["enabled"] = false, ["code"] = callback.Code };
         // The shipped order of the topics is the order in which the library merges them.

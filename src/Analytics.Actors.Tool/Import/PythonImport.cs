@@ -9,7 +9,8 @@ namespace Analytics.Actors.Tool.Import;
 /// <param name="Keys">All keys of the source, in processing order.</param>
 /// <param name="Added">What the files contain beyond the source's keys.</param>
 internal sealed record ImportResult(
-    JsonObject Node, JsonObject Pipeline, IReadOnlyList<ImportedKey> Keys, IReadOnlyList<string> Added, IReadOnlyList<CallbackPlace> Callbacks);
+    JsonObject Node, JsonObject Pipeline, IReadOnlyList<ImportedKey> Keys, IReadOnlyList<string> Added, IReadOnlyList<CallbackPlace> Callbacks,
+    bool HasGroup);
 
 /// <summary>
 /// Converts a configuration of the Python library into a node configuration and a pipeline, and records the outcome for each key. Secrets
@@ -56,7 +57,7 @@ internal sealed class PythonImport
         var import = new PythonImport(source, shipped, models);
         import.TakeSections();
         var pipeline = import.WritePipeline(shipped, hasModels: models.Count > 0);
-        return new ImportResult(import.WriteNode(), pipeline, import.log.Keys, import.log.Added, import.modules.Callbacks);
+        return new ImportResult(import.WriteNode(), pipeline, import.log.Keys, import.log.Added, import.modules.Callbacks, import.kafka.Group is not null);
     }
 
     // A topic's declaration depends on the modules, and the expiry depends on the topics, whatever the order in the file is.
@@ -82,9 +83,9 @@ internal sealed class PythonImport
     {
         switch (name.ToLowerInvariant())
         {
-            case "kafka_config" or "kafka": log.Each(name, value, (key, path, inner) => kafka.TakeOption(key, path, inner, null)); break;
+            case "kafka_config" or "kafka": kafka.TakeOptions(name, value); break;
             case "offset_commit_config" or "offset_commit": log.Each(name, value, OffsetCommit); break;
-            case "module_dependencies": log.Each(name, value, modules.TakeDependencies); break;
+            case "module_dependencies": modules.TakeDependencies(name, value); break;
             case "module_output_topics": log.Each(name, value, modules.TakeOutput); break;
             case "module_output": log.Each(name, value, ModuleOutput); break;
             case "module_output_topic_prefix": modules.TakePrefix(name, value); break;
@@ -148,16 +149,20 @@ internal sealed class PythonImport
 
     private JsonObject WritePipeline(JsonObject shipped, bool hasModels)
     {
-        var start = kafka.Group is { } group ? $"group:{group}" : kafka.Reset;
         foreach (var (_, topic) in topics.Topics)
         {
-            topic!["start"] = start;
-            if (kafka.Group is not null) topic["startFallback"] = kafka.Reset;
+            if (kafka.Start is { } start) topic!["start"] = start;
+            if (kafka is { Group: not null, Reset: { } reset }) topic!["startFallback"] = reset;
         }
 
-        log.Added.Add($"pipeline: \"start\" of every declared topic: {start}" + (kafka.Group is null
-            ? ". The old consumer group is unknown, so the switch-over can skip or repeat records"
-            : $", with the \"startFallback\" {kafka.Reset} for a partition without a committed offset"));
+        if (kafka.Start is not null)
+        {
+            log.Added.Add($"pipeline: \"start\" of every declared topic: {kafka.Start}" + (kafka.Group is null
+                ? ". The old consumer group is unknown, so the switch-over can skip or repeat records"
+                : kafka.Reset is null ? ". Without a \"startFallback\", a partition without a committed offset is read from its beginning"
+                : $", with the \"startFallback\" {kafka.Reset} for a partition without a committed offset"));
+        }
+
         var pipeline = new JsonObject { [ZoneKey.Name] = shipped[ZoneKey.Name]!.DeepClone() };
         if (hasModels)
         {
@@ -166,7 +171,7 @@ internal sealed class PythonImport
         }
 
         pipeline["topics"] = topics.Topics;
-        pipeline["modules"] = modules.Write(topics.Topics);
+        pipeline["modules"] = modules.Write();
         if (pipeline["modules"] is JsonObject { Count: > 0 })
             log.Added.Add("pipeline: \"uploadFormat\" of every module: legacy, which keeps the library's field names");
         log.Added.Add($"pipeline: timeZone: {pipeline[ZoneKey.Name]}, which is not imported. Set it to the zone of your stations");

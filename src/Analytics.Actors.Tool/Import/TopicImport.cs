@@ -49,7 +49,7 @@ internal sealed class TopicImport(ImportLog log, JsonObject shipped, ModuleImpor
             foreach (var name in read.Count > 0 ? read : shipped.Select(topic => topic.Key)) Declare(name);
         }
 
-        foreach (var name in modules.TopicsOfModels.Concat(modules.ExternalOutputs)) Declare(name);
+        foreach (var name in modules.TopicsOfModels.Concat(modules.DependencyOutputs)) Declare(name);
     }
 
     public void TakeExpiry(string path, JsonNode? value)

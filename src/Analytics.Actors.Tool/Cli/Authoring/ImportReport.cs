@@ -61,8 +61,8 @@ internal sealed record ImportReport(
             yield return $"Put the callback of {callback.Module} into {FileOf(callback)} as \"{CallbackPlace.Function}\", or change the module's \"code\".";
         foreach (var callback in Result.Callbacks.Where(callback => !callback.HasInput))
             yield return $"Set the \"topics\" of {callback.Module}, because the file names none.";
-        foreach (var topic in Result.Callbacks.SelectMany(callback => callback.UndeclaredInputs).Distinct())
-            yield return $"If the library continues to write {topic}, declare that topic with the same \"start\" as the others.";
+        if (!Result.HasGroup)
+            yield return "Set \"start\": \"group:ID\" on every topic, with the library's group id. A topic without a \"start\" skips all unprocessed records.";
         if (Result.Callbacks.Count > 0)
             yield return $"Set \"enabled\" to true for these modules in {PipelineFile} before the first start. A disabled module misses its records.";
         if (Result.Pipeline["modules"] is JsonObject { Count: 0 })

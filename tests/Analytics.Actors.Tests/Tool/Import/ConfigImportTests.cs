@@ -213,7 +213,7 @@ public sealed class ConfigImportTests : IDisposable
     {
         var report = Import("config.py", OneService, json: false);
         var pipeline = JsonNode.Parse(File.ReadAllText(PipelineFile))!;
-        pipeline["topics"]!.AsObject().Select(topic => topic.Key).ShouldBe(["SCHEDULE-STATION-PARAM", "SITE-POWER"]);
+        pipeline["topics"]!.AsObject().Select(topic => topic.Key).ShouldBe(["SCHEDULE-STATION-PARAM", "SITE-POWER", "OUT-LOAD"]);
         pipeline["topics"]!["SCHEDULE-STATION-PARAM"]!["mode"]!.ToString().ShouldBe("merge");
         pipeline["modules"]!.ToJsonString().ShouldBe(
             """{"load_prediction":{"enabled":false,"code":"python:load_prediction_service:callback","topics":["SCHEDULE-STATION-PARAM","SITE-POWER"],"""
@@ -230,16 +230,48 @@ public sealed class ConfigImportTests : IDisposable
     [InlineData("'group_id': 'old', 'auto_offset_reset': 'latest'", "Group", "Latest")]
     [InlineData("'auto_offset_reset': 'smallest', 'group_id': 'old'", "Group", "Earliest")]
     [InlineData("'group_id': 'old'", "Group", "Latest")]
+    [InlineData("'group_id': 'old', 'auto_offset_reset': 'EARLIEST'", "Group", "Earliest")]
     [InlineData("'auto_offset_reset': 'earliest'", "Earliest", "Earliest")]
     public void Every_topic_starts_where_the_old_consumer_would_resume(string options, string kind, string fallback)
     {
         Import("config.py", $$$"""
             KAFKA_CONFIG = { {{{options}}} }
-            TOPIC_DETAIL = {'T': {'modules': ['mine']}}
+            TOPIC_DETAIL = {'T': {'modules': ['mine', 'theirs']}}
             MODULE_DEPENDENCIES = {'mine': ['theirs']}
             """, json: false);
         var topics = ConfigurationFile.ReadPipeline(PipelineFile).Configuration!.Topics;
         foreach (var start in new[] { topics["T"].Start, topics["MODULE-OUTPUT-THEIRS"].Start }) ($"{start.Kind}", $"{start.Fallback}").ShouldBe((kind, fallback));
+    }
+
+    [Theory]
+    [InlineData("{'group_id': 'old', 'auto_offset_reset': os.environ['RESET']}", true)]
+    [InlineData("{'group_id': 'old', 'auto_offset_reset': 'none'}", true)]
+    [InlineData("{'group_id': 'old', 'consumer': read()}", true)]
+    [InlineData("{'group_id': 'old', **read()}", true)]
+    [InlineData("{'group_id': os.environ['GROUP'], 'auto_offset_reset': 'latest'}", false)]
+    [InlineData("{'auto_offset_reset': os.environ['RESET']}", false)]
+    [InlineData("read()", false)]
+    public void An_unknown_start_position_is_not_written(string kafka, bool hasGroup)
+    {
+        var report = Import("config.py", $"import os\nKAFKA_CONFIG = {kafka}\nTOPIC_DETAIL = {{'T': {{}}}}", json: false);
+        File.ReadAllText(PipelineFile).ShouldNotContain(hasGroup ? "startFallback" : "start");
+        report.Contains("with the library's group id").ShouldBe(!hasGroup);
+    }
+
+    [Theory]
+    [InlineData("{}")]
+    [InlineData("read()")]
+    public void A_file_with_its_own_dependencies_gets_no_default_ones(string dependencies)
+    {
+        Import("config.py", $"module_name = 'operation_optimization'\nMODULE_DEPENDENCIES = {dependencies}", json: false);
+        File.ReadAllText(PipelineFile).ShouldNotContain("dependsOn");
+    }
+
+    [Fact]
+    public void The_host_name_check_and_the_request_size_have_equivalents()
+    {
+        Import("config.py", "KAFKA_CONFIG = {'ssl_check_hostname': False, 'max_request_size': 9}", json: false).ShouldContain("maxRecordBytes");
+        File.ReadAllText(NodeFile).ShouldContain("\"ssl.endpoint.identification.algorithm\": \"none\"");
     }
 
     [Fact]
@@ -266,7 +298,7 @@ public sealed class ConfigImportTests : IDisposable
     [InlineData("import os\nmax_workers = os.getenv('N', '8')\nTOPIC_DETAIL = {'T': {'window_size': '5'}}", "topics/T/window", "5")]
     [InlineData("max_workers = 0\nMODULE_NAME = 'Load Prediction'", "modules", "{}")]
     [InlineData("MODULE_NAME = 'station_guidance'", "modules/station_guidance/dependsOn/1", "evaluation_model")]
-    [InlineData("MODULE_NAME = 'station_guidance'", "topics/MODULE-OUTPUT-LOAD_PREDICTION/start", "latest")]
+    [InlineData("MODULE_NAME = 'station_guidance'", "topics/MODULE-OUTPUT-LOAD_PREDICTION", "{}")]
     [InlineData("TOPIC_DETAIL = {'MODULE-OUTPUT-PV-PREDICTION': {'modules': ['a']}}", "modules/a/dependsOn/0", "pv_prediction")]
     [InlineData("TOPIC_DETAIL = {'SCHEDULE-STATION-PARAM': {'window_size': 3}}", "topics/SCHEDULE-STATION-PARAM/mode", "append")]
     public void Defaults_and_loose_values_are_imported_as_the_library_reads_them(string source, string path, string expected)
