@@ -31,13 +31,15 @@ public sealed class SwitchOverTests(SharedKafka kafka)
     }
 
     [RealKafkaFact]
-    public async Task Without_commits_auto_offset_reset_earliest_reads_all_records()
+    public async Task Without_a_commit_inside_the_log_auto_offset_reset_earliest_reads_all_records()
     {
         await using var cluster = await StartAsync("earliest");
         using var records = new CountedRecords(cluster);
         var sent = await FillAsync(records);
-        cluster.StartNode("node-1");
+        Commit(group, Cluster.Feed, (1, 500));
+        var node = cluster.StartNode("node-1");
         await records.WaitUploadedAsync(sent.SelectMany(partition => partition));
+        node.Logged("is beyond the end of FEED[1], which is 3. Starting at the earliest offset, 0").ShouldBe(1, cluster.State());
     }
 
     [RealKafkaFact]

@@ -72,16 +72,17 @@ internal sealed class TopicStarts(ICheckpointStore store, PositionLookup lookup,
         if (!groups.Offsets.TryGetValue(partition, out var found))
             throw new BrokerUnavailableException($"Cannot fetch the offset of consumer group {position.Group} for {partition}.");
         // The group has processed everything before its offset, even if it has continued since the start.
-        return found ?? await FallbackAsync(partition, position, start, log).ConfigureAwait(false);
+        return found <= log.High ? found.Value : await FallbackAsync(partition, position, start, log, found).ConfigureAwait(false);
     }
 
-    private async Task<long> FallbackAsync(TopicPartition partition, StartPosition position, TopicStart? start, LogRange log)
+    private async Task<long> FallbackAsync(TopicPartition partition, StartPosition position, TopicStart? start, LogRange log, long? beyondEnd)
     {
         var isLatest = position.Fallback == StartKind.Latest;
         var first = isLatest ? await LatestAsync(partition, start, log).ConfigureAwait(false) : log.Low;
-        if (log.Low == log.High) return first;
-        warn($"Consumer groups {position.Group} and {position.Group}-{partition.Topic} have no committed offset for {partition}. "
-            + $"Starting at the {(isLatest ? "latest" : "earliest")} offset, {first}, as \"startFallback\" specifies. "
+        if (log.Low == log.High && beyondEnd is null) return first;
+        var cause = beyondEnd is null ? $"Consumer groups {position.Group} and {position.Group}-{partition.Topic} have no committed offset for {partition}"
+            : $"The committed offset {beyondEnd} of consumer group {position.Group} is beyond the end of {partition}, which is {log.High}";
+        warn($"{cause}. Starting at the {(isLatest ? "latest" : "earliest")} offset, {first}, as \"startFallback\" specifies. "
             + "To start elsewhere, run \"analytics positions set\".");
         return first;
     }
