@@ -1,6 +1,7 @@
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Positions;
+using Analytics.Actors.Core.Routing;
 
 namespace Analytics.Actors.Core.Sources;
 
@@ -12,6 +13,9 @@ internal sealed record IncarnationFacts
 
     /// <summary>The shards' positions in the partition.</summary>
     public IReadOnlyList<PartitionPosition> Positions { get; init; } = [];
+
+    /// <summary>See <see cref="SourceIncarnation.HasReaderWithoutPosition"/>.</summary>
+    public bool HasReaderWithoutPosition { get; init; }
 
     /// <summary>The log's offset range, queried after the positions were read.</summary>
     public LogRange Log { get; init; }
@@ -67,8 +71,14 @@ internal static class SourceIncarnation
     public static PartitionPosition? PositionToVerify(IncarnationFacts facts) =>
         CurrentPositions(facts).Where(position => position.HasDigest).MaxBy(position => position.Next);
 
-    /// <summary>Returns the lowest shard position in the current incarnation, or its start offset if no shard has a position.</summary>
-    public static long LowestOffset(IncarnationFacts facts, PartitionRow row) => Shards(facts).Select(position => position.Next).DefaultIfEmpty(row.Next).Min();
+    /// <summary>Returns true if a shard that reads the partition has no position in its current incarnation.</summary>
+    /// <param name="stored">The stored positions in this partition.</param>
+    public static bool HasReaderWithoutPosition(PartitionRow? row, IEnumerable<PartitionPosition> stored, ShardSettings settings) => row is not null
+        && stored.Count(position => position.Incarnation == row.Incarnation) < (settings.IsKeyed(row.Partition.Topic) ? 1 : settings.ShardCount);
+
+    /// <summary>Returns the lowest shard position in the current incarnation. A shard without a position is at the incarnation's start offset.</summary>
+    public static long LowestOffset(IncarnationFacts facts, PartitionRow row) =>
+        Shards(facts).Select(position => position.Next).Concat(facts.HasReaderWithoutPosition ? [row.Next] : []).DefaultIfEmpty(row.Next).Min();
 
     /// <summary>
     /// Returns the resharding barrier: the offset that all shards must reach before the shard count changes. It is the highest position in this

@@ -174,6 +174,7 @@ internal sealed class SourceHost
             TopicId = $"life {log.Incarnation(partition)}",
             Start = process.Settings.Pipeline.FindKafkaTopic(partition.Topic)!.Start,
         };
+        facts = facts with { HasReaderWithoutPosition = SourceIncarnation.HasReaderWithoutPosition(row, facts.Positions, process.Settings) };
         if (SourceIncarnation.PositionToVerify(facts) is { } read) facts = facts with { Found = log.Digest(partition, read.Next - 1) };
         var state = row ?? new PartitionRow(partition, 1, 0);
         var place = SourceIncarnation.Decide(facts) switch

@@ -343,11 +343,13 @@ internal sealed class SourceOpener : IAsyncDisposable
         var partitions = requests.Keys.Where(partition => ids.ContainsKey(partition.Topic)).ToList();
         // Include the uncommitted positions of this node's shards, because the log may have lost exactly the records read since the last checkpoint.
         var read = await shards.SelectManyAsync(shard => shard.Positions.Values).WaitAsync(stopping.Token).ConfigureAwait(false);
-        var positions = stored.Select(position => position.Position).Concat(read).ToLookup(position => position.Partition);
+        var committed = stored.ToLookup(position => position.Position.Partition, position => position.Position);
+        var uncommitted = read.ToLookup(position => position.Partition);
         var facts = partitions.ToDictionary(partition => partition, partition => new IncarnationFacts
         {
             Row = rows.GetValueOrDefault(partition),
-            Positions = [.. positions[partition]],
+            Positions = [.. committed[partition], .. uncommitted[partition]],
+            HasReaderWithoutPosition = SourceIncarnation.HasReaderWithoutPosition(rows.GetValueOrDefault(partition), committed[partition], settings),
             TopicId = ids[partition.Topic],
             IsEmbedded = embeddedId is not null,
             IsGrown = IsGrown(partition, rows, ids[partition.Topic]),

@@ -70,6 +70,17 @@ public class SourceIncarnationTests
         SourceIncarnation.Decide(Known with { Log = new(0, end), Found = null })
         .ShouldBe(new IncarnationDecision.Restart(GapReason.BeyondEnd, 100, begin, 4) { NewerThanMs = SourceIncarnation.PositionToVerify(Known)!.LastTimestampMs });
 
+    [Theory]
+    [InlineData(2, 40)]
+    [InlineData(3, 10)]
+    public void A_shard_without_a_position_in_the_incarnation_is_the_slowest_one(int shards, int begin)
+    {
+        var pipeline = Pipeline.PipelineFiles.Valid("""{ "topics": { "METERS": {} }, "modules": {} }""");
+        var settings = new Actors.Core.Routing.ShardSettings { Pipeline = pipeline, ShardCount = shards, Group = "g", StoreId = "s" };
+        var facts = Known with { Log = new(0, 60), HasReaderWithoutPosition = SourceIncarnation.HasReaderWithoutPosition(Known.Row, Known.Positions, settings) };
+        SourceIncarnation.Decide(facts).ShouldBeOfType<IncarnationDecision.Restart>().Begin.ShouldBe(begin);
+    }
+
     [Fact]
     public void A_log_that_was_truncated_and_has_grown_again_is_detected_by_the_record_before_the_position() =>
         SourceIncarnation.Decide(Known with { Found = Other })
