@@ -60,15 +60,17 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
     {
         RequireShard(shard);
         var last = seen.Of(shard);
-        var (epoch, releasedGracefully) = await IdempotentAsync(
-            WriteKind.Takeover, session => RaiseEpochAsync(session, shard, owner, last.Epoch), cancellation).ConfigureAwait(false);
+        var (epoch, releasedGracefully, earlierLoss) = await StoringLossAsync(
+            IdempotentAsync(WriteKind.Takeover, session => RaiseEpochAsync(session, shard, owner, last.Epoch), cancellation)).ConfigureAwait(false);
         CrashPoint.Reached(CrashPoint.TakeoverAfterEpoch);
         // The new epoch is committed, so a previous owner can no longer change the state that is read here.
         var recovered = await ReadAsync(session => RecoverAsync(session, shard, owner, epoch, releasedGracefully), cancellation, isSnapshot: true)
             .ConfigureAwait(false);
+        var loss = recovered.CheckpointNumber < last.Number ? LostCommits.Checkpoints(shard, last.Number, recovered.CheckpointNumber) : recovered.Loss;
+        // If this write fails, the next takeover must find the loss again.
+        if (loss is not null) await StoreLossAsync(loss).ConfigureAwait(false);
         seen.Add(shard, epoch, recovered.CheckpointNumber);
-        return recovered.CheckpointNumber < last.Number
-            ? recovered with { Loss = LostCommits.Checkpoints(shard, last.Number, recovered.CheckpointNumber) } : recovered;
+        return recovered with { Loss = loss ?? earlierLoss };
     }
 
     public async ValueTask<IReadOnlyList<CheckpointOutcome>> CommitAsync(
@@ -107,7 +109,8 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
 
     /// <summary>Returns the number of the current configuration version, or 0 if there is none.</summary>
     /// <exception cref="StoreRefusedException">The store has lost a version that this process has read.</exception>
-    public ValueTask<long> ReadConfigurationNumberAsync(CancellationToken cancellation) => QueryAsync(CheckConfigurationAsync, cancellation);
+    public ValueTask<long> ReadConfigurationNumberAsync(CancellationToken cancellation) =>
+        StoringLossAsync(QueryAsync(CheckConfigurationAsync, cancellation).AsTask());
 
     public ValueTask<IReadOnlyList<ConfigurationVersion>> ListConfigurationsAsync(CancellationToken cancellation) =>
         QueryAsync(ConfigQueries.ListAsync, cancellation);
@@ -209,7 +212,7 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
         return recovered with
         {
             Entities = patches.ApplyTo(recovered.Entities, changes.Entities(EntityKind.Global, null)),
-            Loss = changes.IsRepaired ? LostCommits.RepairedLog(shard) : null,
+            Loss = changes.IsRepaired ? LostCommits.WithRemedy(LostCommits.RepairedLog(shard)) : null,
         };
     }
 
@@ -220,6 +223,22 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
         return await SourceQueries.UpdateAsync(session, ids.Contains(storeId) ? lost : []).ConfigureAwait(false);
     }
 
+    private async ValueTask<T> StoringLossAsync<T>(Task<T> operation)
+    {
+        try
+        {
+            return await operation.ConfigureAwait(false);
+        }
+        catch (StoreRefusedException refused) when (refused.HasLostCommits)
+        {
+            await StoreLossAsync(refused.Message).ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    private ValueTask<IReadOnlyList<ChangedRule>> StoreLossAsync(string loss) =>
+        PinRulesAsync([new RoutingRule(LostCommits.RuleName(storeId), loss)], CancellationToken.None);
+
     private async ValueTask<long> CheckConfigurationAsync(StoreSession session)
     {
         var known = seen.Configuration;
@@ -229,7 +248,7 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
     }
 
     /// <param name="above">The last epoch of this process. The store may have lost it, but a commit or a message of that epoch may still be in flight.</param>
-    private async ValueTask<(Epoch Epoch, bool ReleasedGracefully)> RaiseEpochAsync(StoreSession session, ShardId shard, string owner, Epoch above)
+    private async ValueTask<(Epoch Epoch, bool ReleasedGracefully, string? Loss)> RaiseEpochAsync(StoreSession session, ShardId shard, string owner, Epoch above)
     {
         session.Lock("SELECT 1 FROM shard WHERE shard = $1 FOR NO KEY UPDATE", shard.Value);
         var released = session.Query("SELECT released FROM shard WHERE shard = $1", row => row.Boolean(0), shard.Value);
@@ -239,12 +258,13 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
             WHERE shard = $1 RETURNING epoch
             """,
             row => new Epoch(row.Integer(0)), shard.Value, owner, above.Value);
+        var loss = session.Query("SELECT rule FROM routing_rule WHERE name = $1", row => row.Text(0), LostCommits.RuleName(storeId));
         // Read last, under the lock on the shard's row, because a store renewal changes every shard row.
         var store = session.Query("SELECT store_id, shard_count FROM store", row => (row.Text(0), (int)row.Integer(1)));
         await session.SendAsync().ConfigureAwait(false);
         StoreChecks.RequireSameStore(session.Location, (storeId, shardCount), store.Single());
         await CheckConfigurationAsync(session).ConfigureAwait(false);
-        return (epoch.Single(), released.Single());
+        return (epoch.Single(), released.Single(), loss.SingleOrDefault());
     }
 
     /// <summary>Runs read-only work concurrently with writers.</summary>

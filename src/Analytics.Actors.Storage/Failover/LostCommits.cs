@@ -7,6 +7,11 @@ internal static class LostCommits
 {
     private const string Remedy = "Stop all nodes, run \"analytics store renew\", and start the nodes again.";
 
+    /// <summary>Returns the name of the routing rule that stores the first loss. A renewal changes the store id, and thus ends the report.</summary>
+    public static string RuleName(string storeId) => $"lost commits {storeId}";
+
+    public static string WithRemedy(string loss) => $"{loss} {Remedy}";
+
     public static string Checkpoints(ShardId shard, long seen, long stored) =>
         $"The database has lost commits: shard {shard} is at checkpoint {stored}, but checkpoint {seen} was committed. The shard repeats its work from "
         + $"checkpoint {stored} and reuses sequence numbers, so consumers that deduplicate can discard new uploads. {Remedy}";

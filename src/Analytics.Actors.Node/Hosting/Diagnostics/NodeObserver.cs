@@ -348,6 +348,8 @@ internal sealed class NodeObserver : IDisposable
 
     public void CommitsLost(string loss)
     {
+        // Every takeover reports a stored loss.
+        if (StoreLoss == loss) return;
         StoreLoss ??= loss;
         AddProblem("store", "", loss);
         logger.CommitsLost(loss);

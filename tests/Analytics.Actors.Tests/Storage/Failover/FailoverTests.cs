@@ -75,7 +75,7 @@ public sealed class FailoverTests : IClassFixture<PostgreSqlServer>, IAsyncLifet
     }
 
     [Fact]
-    public async Task A_node_never_gets_its_lost_epoch_again_and_reports_the_lost_checkpoints()
+    public async Task A_node_never_gets_its_lost_epoch_again_and_the_loss_is_reported_until_a_renewal()
     {
         var store = await OpenAsync();
         var position = WalPosition;
@@ -87,7 +87,10 @@ public sealed class FailoverTests : IClassFixture<PostgreSqlServer>, IAsyncLifet
         recovered.Epoch.Value.ShouldBe(epoch.Value + 1);
         recovered.Loss.ShouldNotBeNull().ShouldContain("shard 0 is at checkpoint 0, but checkpoint 1 was committed");
         (await store.CommitAsync([Station(epoch, 1, "in flight")], default)).ShouldBe([CheckpointOutcome.Fenced]);
-        (await store.TakeOverAsync(Zero, "a", default)).Loss.ShouldBeNull();
+        var restarted = await OpenAsync();
+        (await restarted.TakeOverAsync(new ShardId(1), "b", default)).Loss.ShouldBe(recovered.Loss);
+        await restarted.RenewAsync(force: true, default);
+        (await (await OpenAsync()).TakeOverAsync(Zero, "b", default)).Loss.ShouldBeNull();
     }
 
     [Fact]
@@ -104,7 +107,7 @@ public sealed class FailoverTests : IClassFixture<PostgreSqlServer>, IAsyncLifet
             .Message.ShouldContain("has configuration version 1, but version 2 was committed");
         await store.ApplyConfigurationAsync(new ConfigurationChange(1, "{  }", "a", 0, "", Reroutes: false), default);
         (await Should.ThrowAsync<StoreRefusedException>(() => store.TakeOverAsync(Zero, "a", default).AsTask())).HasLostCommits.ShouldBeTrue();
-        (await (await OpenAsync()).TakeOverAsync(Zero, "a", default)).Loss.ShouldBeNull();
+        (await (await OpenAsync()).TakeOverAsync(Zero, "a", default)).Loss.ShouldNotBeNull().ShouldContain("version 2 was committed");
     }
 
     [Fact]
