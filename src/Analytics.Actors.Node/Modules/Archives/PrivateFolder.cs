@@ -8,13 +8,18 @@ internal sealed class PrivateFolder : IDisposable
     private const string LockName = "lock";
 
     private readonly FileStream owner;
+    private readonly FileShare share;
 
+    /// <param name="share">Tests pass <see cref="FileShare.ReadWrite"/> for a file system that ignores locks.</param>
     /// <exception cref="IOException">The folder for temporary files is not writable.</exception>
-    public PrivateFolder()
+    public PrivateFolder(FileShare share = FileShare.None)
     {
+        this.share = share;
         Path = Directory.CreateTempSubdirectory(Prefix).FullName;
-        owner = new FileStream(System.IO.Path.Combine(Path, LockName), FileMode.CreateNew, FileAccess.Write, FileShare.None);
-        // Other processes ignore an empty file, because it may not be locked yet.
+        owner = new FileStream(System.IO.Path.Combine(Path, LockName), FileMode.CreateNew, FileAccess.Write, share);
+        // Without file locks, every folder would look abandoned.
+        if (Try(() => Lock(owner.Name))) return;
+        // Other processes ignore an empty file, because it may not be locked.
         owner.SetLength(1);
         foreach (var other in Directory.GetParent(Path)!.EnumerateDirectories($"{Prefix}*").Where(other => other.LinkTarget is null))
             Try(() => RemoveIfAbandoned(other));
@@ -40,23 +45,27 @@ internal sealed class PrivateFolder : IDisposable
         Remove(Path);
     }
 
-    private static void RemoveIfAbandoned(DirectoryInfo folder)
+    private void RemoveIfAbandoned(DirectoryInfo folder)
     {
         var file = new FileInfo(System.IO.Path.Combine(folder.FullName, LockName));
         if (file.Length == 0) return;
-        file.Open(FileMode.Open, FileAccess.Write, FileShare.None).Dispose();
+        Lock(file.FullName);
         folder.Delete(recursive: true);
     }
 
-    private static void Try(Action work)
+    private void Lock(string file) => File.Open(file, FileMode.Open, FileAccess.Write, share).Dispose();
+
+    private static bool Try(Action work)
     {
         try
         {
             work();
+            return true;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             // The files are in use, belong to another user, or are already gone.
+            return false;
         }
     }
 }

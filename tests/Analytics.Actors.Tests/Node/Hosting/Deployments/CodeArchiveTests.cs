@@ -131,6 +131,13 @@ public sealed class CodeArchiveTests : IDisposable
         (running.Exists, Directory.Exists(abandoned)).ShouldBe((true, false));
     }
 
+    [Fact]
+    public void Without_file_locks_no_folder_is_removed()
+    {
+        using PrivateFolder running = new(FileShare.ReadWrite), next = new(FileShare.ReadWrite);
+        (running.Exists, next.Exists).ShouldBe((true, true));
+    }
+
     private static byte[] WithDeclaredLength(byte[] zip, int length)
     {
         BinaryPrimitives.WriteInt32LittleEndian(zip.AsSpan(zip.AsSpan().LastIndexOf("PK\u0001\u0002"u8) + 24), length);
