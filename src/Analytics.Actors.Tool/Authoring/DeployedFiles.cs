@@ -13,17 +13,23 @@ internal sealed class DeployedFiles
 {
     private static readonly EnumerationOptions Everything = new() { AttributesToSkip = 0, IgnoreInaccessible = false };
 
-    private readonly Dictionary<string, FileInfo> files = new(StringComparer.Ordinal);
+    private static readonly string[] ToolFiles =
+    [
+        "__pycache__", ".mypy_cache", ".pytest_cache", ".ruff_cache", ".ipynb_checkpoints", ".git", ".gitattributes", ".gitignore", ".gitkeep", ".github",
+        ".hg", ".svn", ".idea", ".vs", ".vscode", ".DS_Store",
+    ];
 
-    private DeployedFiles()
-    {
-    }
+    private readonly Dictionary<string, FileInfo> files = new(StringComparer.Ordinal);
+    private readonly Action<string>? omit;
+
+    private DeployedFiles(Action<string>? omit) => this.omit = omit;
 
     /// <summary>Returns the files by their paths in the archive.</summary>
+    /// <param name="omit">Receives the hidden files and folders that the code might read.</param>
     /// <exception cref="BadArgumentsException">A file is missing or cannot be uploaded.</exception>
-    public static IReadOnlyDictionary<string, FileInfo> Of(PipelineConfiguration pipeline, CodeOptions options)
+    public static IReadOnlyDictionary<string, FileInfo> Of(PipelineConfiguration pipeline, CodeOptions options, Action<string>? omit = null)
     {
-        var selected = new DeployedFiles();
+        var selected = new DeployedFiles(omit);
         HashSet<string> folders = [];
         // A disabled module may be enabled later by "config apply".
         var modules = pipeline.Modules.Values.SelectMany(module => new[] { module, module.Handler }).Where(module => module?.Code is not null);
@@ -47,7 +53,9 @@ internal sealed class DeployedFiles
         return selected.files;
     }
 
-    private static bool IsSkipped(FileSystemInfo entry) => entry.Name.StartsWith('.') || entry.Name == "__pycache__"
+    private static bool IsSkipped(FileSystemInfo entry) => entry.Name.StartsWith('.') || BelongsToTool(entry);
+
+    private static bool BelongsToTool(FileSystemInfo entry) => ToolFiles.Contains(entry.Name)
         || File.Exists(Path.Combine(entry.FullName, "pyvenv.cfg")) || Directory.Exists(Path.Combine(entry.FullName, "conda-meta"));
 
     // A test project's output alone can exceed the limit of an archive.
@@ -65,11 +73,12 @@ internal sealed class DeployedFiles
 
     private void AddFolder(string root, DirectoryInfo folder)
     {
-        foreach (var entry in folder.EnumerateFileSystemInfos("*", Everything).Where(entry => !IsSkipped(entry)))
+        foreach (var entry in folder.EnumerateFileSystemInfos("*", Everything).Where(entry => !BelongsToTool(entry)))
         {
-            if (entry.LinkTarget is not null)
+            if (IsSkipped(entry)) omit?.Invoke(NameOf(root, entry.FullName));
+            else if (entry.LinkTarget is not null)
                 throw new BadArgumentsException($"Cannot deploy {entry.FullName}, because it is a link. Replace it with a copy, or move it out of the folder.");
-            if (entry is FileInfo file) Add(NameOf(root, file.FullName), file);
+            else if (entry is FileInfo file) Add(NameOf(root, file.FullName), file);
             else if (!IsBuildOutput((DirectoryInfo)entry)) AddFolder(root, (DirectoryInfo)entry);
         }
     }

@@ -33,6 +33,8 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
 
     public void Map(IEndpointRouteBuilder routes, ClusterRoutes cluster)
     {
+        routes.MapGet($"{Root}/archives", (HttpRequest request) => RespondAsync(request, _ =>
+            Task.FromResult(new JsonObject { ["bytes_max"] = CodeArchive.BytesMax }))).Needs(Right.Deploy);
         routes.MapPost($"{Root}/archives", (HttpRequest request) => RespondAsync(request, UploadAsync)).Needs(Right.Deploy)
             .WithMetadata(new RequiredContent(CodeArchive.ContentType));
         routes.MapPost($"{Root}/rehearse", (HttpRequest request) => RespondAsync(request, _ => DeployAsync(request, isRehearsal: true))).Needs(Right.Deploy);

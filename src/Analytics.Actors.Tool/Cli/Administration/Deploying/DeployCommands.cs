@@ -89,7 +89,10 @@ internal sealed class DeployCommands
         {
             // The result must not depend on the current directory, whose default configuration may name the shipped modules.
             var folders = CodeOptions.Beside(file).Folders.Union(NodeConfiguration.CodeFor(file).Folders.Except([CodeFinder.Shipped]));
-            var files = DeployedFiles.Of(InputFiles.Pipeline(file), new CodeOptions { Folders = [.. folders] });
+            SortedSet<string> hidden = new(StringComparer.Ordinal);
+            var files = DeployedFiles.Of(InputFiles.Pipeline(file), new CodeOptions { Folders = [.. folders] }, name => hidden.Add(name));
+            if (hidden.Count > 0)
+                error.WriteLine(Visible($"Warning: Hidden files are not deployed: {string.Join(", ", hidden)}. If a module reads one, use its \"settings\"."));
             // A dry run can rehearse new settings of the shipped modules.
             if (files.Count == 0 && !isDryRun)
                 throw new BadArgumentsException($"No module in {file} has code of its own. To apply the file, run \"analytics config apply\".");
@@ -105,6 +108,18 @@ internal sealed class DeployCommands
             if (failure is IOException or UnauthorizedAccessException) throw new BadArgumentsException($"Cannot pack the code: {failure.Message}");
             throw;
         }
+    }
+
+    // A proxy answers "Expect: 100-continue" itself, so a refusal would come only after the upload. The upload reports all other failures.
+    private static async Task<int?> CheckRightAsync(ParseResult parse, CancellationToken cancellation)
+    {
+        using var http = NodeClient.Connect(parse, ApiView.LoadTimeout);
+        using var reason = new StringWriter();
+        var node = new NodeClient(http, reason);
+        await node.GetAsync($"{Root}/archives", cancellation).ConfigureAwait(false);
+        if (node.Status is not (HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden)) return null;
+        await parse.InvocationConfiguration.Error.WriteAsync(reason.ToString()).ConfigureAwait(false);
+        return ExitCodeAfterFailure(node);
     }
 
     private static int ExitCodeAfterFailure(NodeClient node) =>
@@ -135,6 +150,7 @@ internal sealed class DeployCommands
             ?? throw new BadArgumentsException("The current directory has no cluster-config/pipeline.json or pipeline.json. Specify the pipeline file.");
         var error = parse.InvocationConfiguration.Error;
         var text = InputFiles.PipelineText(file);
+        if (await CheckRightAsync(parse, cancellation).ConfigureAwait(false) is { } refused) return refused;
         JsonNode? uploaded;
         await using (var archive = Pack(file, review.IsDryRun(parse), error))
         {

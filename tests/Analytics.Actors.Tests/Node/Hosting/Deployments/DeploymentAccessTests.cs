@@ -38,6 +38,8 @@ public sealed class DeploymentAccessTests : IAsyncLifetime
         var one = await cluster.StartAsync(options => options with { Access = Access });
         await LiveNode.WaitBalancedAsync(one, await cluster.StartAsync(options => options with { Access = Access }));
         one.Http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", Steer);
+        // Packing would fail, so the refusal shows that the right is checked first.
+        File.Delete(cluster.PathOf("modules/meter.py"));
         var refused = await cluster.TryDeployAsync("--token", Steer);
         (refused.Code, refused.Error.Trim()).ShouldBe((2, "This request requires the \"deploy\" right."));
         List<string> archives = [];

@@ -46,6 +46,22 @@ public sealed class RehearsalCommandTests
     }
 
     [Fact]
+    public async Task Only_a_new_lossy_conversion_needs_consent_and_hidden_files_are_named()
+    {
+        await using var project = new ForecastProject();
+        project.WriteForecast("state['range'] = (1, 2)");
+        await project.StartAsync();
+        project.WriteForecast("state['range'] = (1, 2); state[3] = 1");
+        (await project.DeployAsync(2, "--strict")).Split("Warning: Lossy conversion in module forecast: the state has the key 3").Length.ShouldBe(2);
+        project.WriteForecast("state['range'] = (1, 3)");
+        foreach (var name in (string[])[".env", ".gitignore"]) project.Write($"modules/{name}", "");
+        var run = await CommandRun.AtAsync(project.Node, "modules", "deploy", project.Cluster.PathOf("pipeline.json"), "--strict", "--dry-run");
+        run.Output.ShouldContain("Warning (also in the current version): Lossy conversion in module forecast: state['range'] has the type tuple");
+        run.Error.ShouldContain("Hidden files are not deployed: .env. ");
+        run.Code.ShouldBe(0);
+    }
+
+    [Fact]
     public async Task A_module_that_skips_data_that_it_has_seen_is_compared_without_its_state()
     {
         const string Skips = "if state.get('seen'): return None\n    state['seen'] = True";
