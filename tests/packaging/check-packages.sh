@@ -98,8 +98,7 @@ check "the tool has a notice for each library" tool_has_notices analytics.actors
 check "the tool has the samples" has uptime analytics report --sample
 check "generate a Python module" has cluster-config/pipeline.json analytics modules new peak_power
 check "test the Python module" python3 -B -m unittest discover cluster-config/modules
-check "generate a C# module" has TopPower.csproj analytics modules new top_power --csharp
-check "test the C# module against the packages" dotnet test cluster-config/modules/TopPower.Tests --nologo -v quiet
+check "generate and test a C# module against the packages" tests_a_csharp_module analytics
 check "run both modules in the demo" has "ok     top_power was called" has "ok     peak_power was called" analytics "${demo[@]}"
 check "shell completion" complete_by "$work/tools/analytics"
 check "install the workshop tool" install_workshop

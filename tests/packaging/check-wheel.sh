@@ -80,4 +80,5 @@ check "a module sees the packages of the environment" sees_the_environment
 check "the package finds the program" has "{'stationId'" \
   alone python -c 'from analytics_actors.examples import examples; print(next(examples("peak_power", "records.jsonl")).input)'
 check "the nodes of the demo use the environment" has "ok     peak_power was called" alone analytics demo --duration 3s --stations 20 --nodes 2
+check "generate and test a C# module" tests_a_csharp_module alone analytics
 exit "$failed"

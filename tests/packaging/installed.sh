@@ -37,3 +37,10 @@ pip_install() { # pip_install VENV ARGUMENT...: creates the virtual environment,
   # A reused environment may contain an earlier build with the same version.
   /usr/bin/python3 -m venv --system-site-packages "$1" && "$1/bin/pip" install --quiet --no-index --no-cache-dir --force-reinstall "${@:2}"
 }
+
+# Generates a C# module with the given command, runs its tests, and loads it in a worker process. MSBuild reads variables as properties.
+tests_a_csharp_module() {
+  "$@" modules new top_power --csharp &&
+    ANALYTICS=analytics has "Passed!" dotnet test cluster-config/modules/TopPower.Tests --nologo -v quiet &&
+    "$@" config check
+}

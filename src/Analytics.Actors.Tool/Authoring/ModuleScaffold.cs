@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Diagnostics;
+using System.Security;
 using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core;
@@ -163,24 +164,27 @@ internal static class ModuleScaffold
     private static string FromProgram(string project, params string[] items) => $"""
           <PropertyGroup>
             <!-- The directory that contains the analytics tool. -->
-            <Analytics Condition="'$(Analytics)' == ''">{Path.GetRelativePath(Path.GetFullPath(project), AppContext.BaseDirectory).TrimEnd('/')}</Analytics>
+            <AnalyticsHome Condition="'$(AnalyticsHome)' == ''">{SecurityElement.Escape(ProgramFolderFrom(project))}</AnalyticsHome>
           </PropertyGroup>
           <ItemGroup>
             {string.Join("\n    ", items)}
           </ItemGroup>
         """;
 
+    private static string ProgramFolderFrom(string project) => Path.GetRelativePath(Path.GetFullPath(project), AppContext.BaseDirectory).TrimEnd('/');
+
     // The program already provides this assembly at run time.
     private static string Core(string project) => ProgramName.IsInstalled
         ? FromPackage($"""Include="Analytics.Actors.Core" Version="{ProductVersion.Text}" ExcludeAssets="runtime" """.TrimEnd())
         : FromProgram(
-            project, """<Reference Include="Analytics.Actors.Core" HintPath="$(Analytics)/Analytics.Actors.Core.dll" Private="false" />""");
+            project, """<Reference Include="Analytics.Actors.Core" HintPath="$(AnalyticsHome)/Analytics.Actors.Core.dll" Private="false" />""");
 
-    // The test kit runs records as a node does, so it needs all files of a node.
+    // The test kit runs records as a node does, so it needs all files of a node. MSBuild finds the libraries of the referenced assemblies.
+    // A self-contained program also has the assemblies of the runtime, which must not be referenced.
     private static string TestKit(string project) => ProgramName.IsInstalled
         ? FromPackage($"""Include="Analytics.Actors.Node" Version="{ProductVersion.Text}" """.TrimEnd())
         : FromProgram(project,
-            """<Reference Include="$(Analytics)/*.dll" />""",
-            """<None Include="$(Analytics)/python/**/*.py" LinkBase="python" CopyToOutputDirectory="PreserveNewest" />""",
-            """<None Include="$(Analytics)/cluster-config/modules/*.dll" LinkBase="cluster-config/modules" CopyToOutputDirectory="PreserveNewest" />""");
+            """<Reference Include="$(AnalyticsHome)/Analytics.Actors.*.dll" />""",
+            """<None Include="$(AnalyticsHome)/python/**/*.py" LinkBase="python" CopyToOutputDirectory="PreserveNewest" />""",
+            """<None Include="$(AnalyticsHome)/cluster-config/modules/*.dll" LinkBase="cluster-config/modules" CopyToOutputDirectory="PreserveNewest" />""");
 }

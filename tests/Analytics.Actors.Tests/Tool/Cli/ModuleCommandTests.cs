@@ -183,13 +183,21 @@ public sealed class ModuleCommandTests : IDisposable
         (await CommandRun.RunAsync("modules", "new", "extra", "--csharp", "--pipeline", pipeline)).Code.ShouldBe(0);
         var tests = Path.Combine(folder, "modules", "Extra.Tests");
         var project = XDocument.Load(Path.Combine(tests, "Extra.Tests.csproj"));
-        var program = Path.GetFullPath(Path.Combine(tests, project.Descendants("Analytics").Single().Value));
+        var program = Path.GetFullPath(Path.Combine(tests, project.Descendants("AnalyticsHome").Single().Value));
         // The test needs these files in its output folder to run Python modules and shipped modules.
         foreach (var (place, pattern) in new[] { ("python", "analytics_worker.py"), ("cluster-config/modules", "Analytics.Actors.Samples.dll") })
         {
             File.Exists(Path.Combine(program, place, pattern)).ShouldBeTrue();
-            project.Descendants("None").ShouldContain(item => item.Attribute("LinkBase")!.Value == place && item.Attribute("Include")!.Value.StartsWith($"$(Analytics)/{place}/"));
+            project.Descendants("None").ShouldContain(item => item.Attribute("LinkBase")!.Value == place && item.Attribute("Include")!.Value.StartsWith($"$(AnalyticsHome)/{place}/"));
         }
+    }
+
+    [Fact]
+    public async Task The_example_of_the_README_reads_a_price_in_quotes_as_a_number()
+    {
+        var (example, records) = (Path.Combine(Tidy.Repository.Root, "docs", "example"), Path.Combine(folder, "quoted.jsonl"));
+        await File.WriteAllTextAsync(records, (await File.ReadAllTextAsync($"{example}/records.jsonl")).Replace("\"pricePerKw\": 2", "\"pricePerKw\": \"2\""));
+        (await CommandRun.RunAsync("trace", "--records", records, "--pipeline", $"{example}/pipeline.json")).Output.ShouldContain("\"cost\":80");
     }
 
     [Fact]
