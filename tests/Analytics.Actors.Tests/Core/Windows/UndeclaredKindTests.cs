@@ -1,3 +1,4 @@
+using System.IO.Compression;
 using System.Text.Json;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Times;
@@ -36,6 +37,43 @@ public class UndeclaredKindTests
             .ShouldBeEmpty();
     }
 
+    [Theory]
+    [InlineData("power")]
+    [InlineData("kwh")]
+    [InlineData("value")]
+    public void A_series_that_has_fallen_or_is_interpolated_is_not_reported(string name)
+    {
+        Warnings(name, 60, 24, Samples(100, 60 * MinuteMs, hour => hour == 0 ? 12 : 10 + hour)).ShouldBeEmpty();
+        Warnings(name, 60, 24, Samples(100, 60 * MinuteMs, hour => hour * 22 / 7.0)).ShouldBeEmpty();
+    }
+
+    [SharedDataFact, Trait("Suite", "properties")]
+    public void No_published_series_is_reported_but_the_running_total_of_each_load_is()
+    {
+        List<string> wrong = [];
+        string[] files = ["charged_mel_volume", "charged_mel_duration", "charged_mel_e_price", "charged_mel_weather", "shenzhen_weather_central", "pv_hourly"];
+        foreach (var file in files)
+        {
+            using var text = new StreamReader(new GZipStream(File.OpenRead(SharedData.Path("data", $"{file}.csv.gz")), CompressionMode.Decompress));
+            var rows = text.ReadToEnd().TrimEnd().Split('\n').Select(line => line.Split(',')).ToList();
+            foreach (var (index, column) in rows[0].Index())
+            {
+                var values = rows.Skip(1).Select(row => double.TryParse(row[index], out var value) ? value : double.NaN).Where(double.IsFinite).ToList();
+                string[] names = file == "charged_mel_volume" ? ["loadKw", "kwh", "value"] : ["value"];
+                wrong.AddRange(names.Where(name => IsReported(name, values)).Select(name => $"{file} {column} as {name}"));
+                var total = 0.0;
+                var totals = values.Take(1_000).Select(value => Math.Round(total += value, 3)).ToList();
+                // A smooth total that is named like power cannot be told from an interpolated load.
+                if (totals.Distinct().Count() > 100) wrong.AddRange(names.Skip(1).Where(name => !IsReported(name, totals)).Select(name => $"total of {column} as {name}"));
+            }
+        }
+
+        wrong.ShouldBeEmpty();
+
+        static bool IsReported(string name, List<double> values) => Warnings(name, 60, 168, values.Select((value, hour) => (hour * 60 * MinuteMs, 1, value)))
+            .Exists(warning => warning.Kind == "probable-counter");
+    }
+
     [Fact]
     public void A_load_that_rises_after_a_constant_day_is_not_reported() =>
         Warnings("power", 15, 672, Samples(120, 15 * MinuteMs, sample => 2 + Math.Max(0, sample - 96))).ShouldBeEmpty();
@@ -55,7 +93,7 @@ public class UndeclaredKindTests
 
     [Fact]
     public void Guns_that_report_once_per_period_at_different_times_are_not_reported() =>
-        Warnings("power", 60, 4, Enumerable.Range(0, 12).Select(i => (((i / 2 * 60) + (i % 2 * 15)) * MinuteMs, i % 2, 7))).ShouldBeEmpty();
+        Warnings("power", 60, 4, Enumerable.Range(0, 12).Select(i => (((i / 2 * 60) + (i % 2 * 15)) * MinuteMs, i % 2, 7.0))).ShouldBeEmpty();
 
     [Fact]
     public void A_status_in_a_series_is_rejected_with_the_kind_to_declare() =>
@@ -80,16 +118,16 @@ public class UndeclaredKindTests
     }
 
     // Each record has one gun. The second gun is idle.
-    private static IEnumerable<(long AfterMs, int Gun, int Value)> Samples(int count, long stepMs, Func<int, int> value) =>
+    private static IEnumerable<(long AfterMs, int Gun, double Value)> Samples(int count, long stepMs, Func<int, double> value) =>
         Enumerable.Range(0, count).SelectMany(sample => new[] { (sample * stepMs, 1, value(sample)), (sample * stepMs, 2, 0) });
 
-    private static List<(string Kind, string What)> Warnings(string name, int periodMinutes, int size, IEnumerable<(long AfterMs, int Gun, int Value)> samples)
+    private static List<(string Kind, string What)> Warnings(string name, int periodMinutes, int size, IEnumerable<(long AfterMs, int Gun, double Value)> samples)
     {
         var window = Window(name, periodMinutes, size);
         List<(string, string)> warnings = [];
         foreach (var (afterMs, gun, value) in samples)
         {
-            var item = JsonSerializer.Serialize(new Dictionary<string, long> { ["t"] = StartMs + afterMs, ["gun"] = gun, [name] = value });
+            var item = JsonSerializer.Serialize(new Dictionary<string, double> { ["t"] = StartMs + afterMs, ["gun"] = gun, [name] = value });
             window.Apply(DefaultTopics.Items(item), StartMs + afterMs, StartMs + afterMs).Rejected.ShouldBeEmpty();
             warnings.AddRange(window.Context.Times.TakeWarnings().Describe("S1").Select(warning => (warning.Kind, warning.What)));
         }
