@@ -6,8 +6,14 @@ namespace Analytics.Actors.Node.Workers;
 /// <param name="Id">Equal for the findings of all processes and versions that have the same cause.</param>
 internal sealed record ConversionLoss(string Id, string Text)
 {
-    /// <summary>The Python test kit recognizes the warnings by this text.</summary>
-    public const string Prefix = "Lossy conversion in module ";
+    // The Python test kit recognizes the warnings by this text.
+    private const string Prefix = "Lossy conversion in module ";
+
+    /// <summary>Returns a receiver of warnings that passes on only those about lossy conversions.</summary>
+    public static Action<string> Only(Action<string> warn) => text =>
+    {
+        if (text.StartsWith(Prefix, StringComparison.Ordinal)) warn(text);
+    };
 
     /// <param name="payload">Three lines: the kind, the place and the description.</param>
     public static ConversionLoss Parse(string module, byte[] payload)

@@ -25,7 +25,7 @@ internal sealed partial class DebuggedModule : IAsyncDisposable
     private readonly bool isTerminal;
 
     private DebuggedModule(
-        PipelineConfiguration pipeline, ModuleConfiguration module, NodeOptions options, bool readsStandardInput, TextWriter error)
+        PipelineConfiguration pipeline, ModuleConfiguration module, NodeOptions options, bool readsStandardInput, TextWriter error, Action<string> warn)
     {
         input = readsStandardInput ? OpenTerminal() : Duplicate(StandardInput);
         output = Duplicate(StandardError);
@@ -33,7 +33,7 @@ internal sealed partial class DebuggedModule : IAsyncDisposable
         var terminal = new WorkerTerminal((int)input.DangerousGetHandle(), (int)output.DangerousGetHandle());
         var limits = options.WorkersOf(module.Pool) with { Processes = 1, Threads = 1, Terminal = terminal };
         var alone = new Dictionary<string, ModuleConfiguration> { [module.Name] = module with { Handler = null } };
-        loaded = LocalModules.Load(pipeline with { Modules = alone }, options.Code, error, _ => limits, _ => { });
+        loaded = LocalModules.Load(pipeline with { Modules = alone }, options.Code, error, _ => limits, ConversionLoss.Only(warn));
     }
 
     public PythonModule Module => loaded.ByName.Values.OfType<PythonModule>().Single();
@@ -42,7 +42,7 @@ internal sealed partial class DebuggedModule : IAsyncDisposable
     /// <param name="readsStandardInput">True if the records come from standard input, so that the debugger must open the terminal.</param>
     /// <exception cref="BadArgumentsException">The module cannot be debugged or loaded.</exception>
     public static async Task<DebuggedModule> LoadAsync(
-        PipelineConfiguration pipeline, string name, NodeOptions options, bool readsStandardInput, TextWriter error,
+        PipelineConfiguration pipeline, string name, NodeOptions options, bool readsStandardInput, TextWriter error, Action<string> warn,
         CancellationToken cancellation)
     {
         if (pipeline.Modules[name] is not { Code.Language: ModuleLanguage.Python } module)
@@ -52,7 +52,7 @@ internal sealed partial class DebuggedModule : IAsyncDisposable
         }
 
         if (OperatingSystem.IsWindows()) throw new BadArgumentsException($"Cannot load module {name}: {ModuleLoader.WindowsAdvice}");
-        var debugged = new DebuggedModule(pipeline, module, options, readsStandardInput, error);
+        var debugged = new DebuggedModule(pipeline, module, options, readsStandardInput, error, warn);
         try
         {
             using var interrupts = StopSignals.LeaveInterruptsToChild();

@@ -3,6 +3,7 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
+using Analytics.Actors.Node.Workers;
 using Analytics.Actors.Tool.Offline;
 using Analytics.Actors.Tool.Terminal;
 
@@ -18,7 +19,7 @@ internal static class Recomputation
         RecomputeRequest request, KafkaRecordSource source, CodeOptions code, RecomputeSpool<SpooledUpload> uploads, TextWriter error,
         CancellationToken cancellation)
     {
-        await using var modules = LocalModules.Load(request.Pipeline, code, error, warn: _ => { });
+        await using var modules = LocalModules.Load(request.Pipeline, code, error, warn: ConversionLoss.Only(error.WriteLine));
         foreach (var enabled in request.Pipeline.Callables)
             await RequireCodeAsync(enabled.Name, modules.ByName.GetValueOrDefault(enabled.Name), code, cancellation).ConfigureAwait(false);
 

@@ -5,6 +5,7 @@ using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Offline;
+using Analytics.Actors.Node.Workers;
 using Analytics.Actors.Tool.Topics;
 using Google.Protobuf;
 
@@ -25,7 +26,7 @@ internal sealed class RecomputeHandler(ModuleConfiguration handler, LocalModules
         var name = request.Name;
         var pipeline = target.Pipeline.Modules.Keys.Where(other => other != name).Aggregate(target.Pipeline, OfflineModules.Without);
         var handler = pipeline.Modules[name].Handler!;
-        var modules = LocalModules.Load(pipeline, target.Code, error, warn: _ => { });
+        var modules = LocalModules.Load(pipeline, target.Code, error, warn: ConversionLoss.Only(error.WriteLine));
         try
         {
             await Recomputation.RequireCodeAsync(handler.Name, modules.ByName.GetValueOrDefault(handler.Name), target.Code, cancellation).ConfigureAwait(false);

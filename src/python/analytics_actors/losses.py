@@ -12,7 +12,7 @@ import math
 import sys
 import threading
 import warnings
-from typing import Any, Callable, Collection, DefaultDict, Dict, NamedTuple, Set, Tuple
+from typing import Any, Callable, Collection, DefaultDict, Dict, NamedTuple, Optional, Set, Tuple
 
 Path = Tuple[Any, ...]
 
@@ -40,15 +40,17 @@ class Loss(NamedTuple):
     text: str
 
 
-def _warn(loss: Loss) -> None:
-    warnings.warn(f"{loss.text}.", ConversionWarning, stacklevel=1)
+_report: Optional[Callable[[Loss], None]] = None
 
 
-_report: Callable[[Loss], None] = _warn
+def report_as_warnings() -> None:
+    """Issue a Python warning for each finding, unless a worker already reports them."""
+    global _report
+    _report = _report or (lambda loss: warnings.warn(f"{loss.text}.", ConversionWarning, stacklevel=1))
 
 
 def report_once(send: Callable[[Loss], None]) -> None:
-    """Pass the first finding of each kind and place to ``send``, instead of issuing Python warnings."""
+    """Pass the first finding of each kind and place to ``send``."""
     global _report
     places: DefaultDict[str, Set[str]] = collections.defaultdict(set)
     lock = threading.Lock()
@@ -75,8 +77,12 @@ def check(value: Any, subject: str, is_finite: bool, convert: Callable[[Any], An
     :param convert: Returns what the encoder writes for a value of another type.
     :param name_of: Returns the field name for a key.
     """
-    if not (is_finite and type(value) is dict and _is_plain(value, 0)):
-        _Search(subject, _SCALARS if is_finite else _EXACT, convert, name_of).visit(value, ())
+    if _report is None or (is_finite and type(value) is dict and _is_plain(value, 0)):
+        return
+    search = _Search(subject, _SCALARS if is_finite else _EXACT, convert, name_of)
+    search.visit(value, ())
+    for loss in search.found.values():
+        _report(loss)
 
 
 # Every call pays for this test, so it builds no paths.
@@ -101,7 +107,7 @@ class _Search:
         self._subject, self._unchanged, self._convert, self._name_of = subject, unchanged, convert, name_of
         self._is_state = subject == "state"
         self._numpy: Any = sys.modules.get("numpy")
-        self._found: Set[Tuple[str, str]] = set()
+        self.found: Dict[Tuple[str, str], Loss] = {}
 
     def visit(self, value: Any, path: Path) -> None:
         if len(path) > DEPTH_MAX or type(value) in self._unchanged:
@@ -176,10 +182,9 @@ class _Search:
     def _add(self, kind: str, path: Path, problem: str) -> None:
         # A key with a digit is usually data, such as an id or a time.
         place = ".".join(_show(key) if isinstance(key, str) and not any(map(str.isdigit, key)) else "*" for key in path)
-        if (kind, place) not in self._found:
-            self._found.add((kind, place))
+        if (kind, place) not in self.found:
             where = "".join("[...]" if key is ... else f"[{_show(key)}]" for key in path)
-            _report(Loss(f"{self._subject} {kind}", place, f"{'' if path else 'the '}{self._subject}{where} {problem}"))
+            self.found[kind, place] = Loss(f"{self._subject} {kind}", place, f"{'' if path else 'the '}{self._subject}{where} {problem}")
 
 
 def _show(key: Any) -> str:

@@ -17,7 +17,7 @@ from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Tuple
 from . import program
 from .arrays import restore_arrays
 from .groups import check_returned, state_of
-from .losses import ConversionWarning
+from .losses import ConversionWarning, report_as_warnings
 from .results import to_reply
 from .saved_input import SavedInput, load_input
 from .state import encode_state, read_state
@@ -31,6 +31,8 @@ SETTLE_MS = 60_000
 
 # The text must match ConversionLoss.cs.
 _LOSS_PREFIX = "Lossy conversion in module "
+
+report_as_warnings()
 
 
 class Run:

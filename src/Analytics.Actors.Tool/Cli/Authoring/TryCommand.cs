@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Configuration;
@@ -177,18 +178,15 @@ internal sealed class TryCommand
                 $"Module \"{wanted}\" is not in the pipeline.{NameHint.DidYouMean(wanted, configured.Modules.Keys)}");
         configured = log?.Select([wanted]) ?? OfflineModules.Only(configured, [wanted], withDependencies: isRecorded);
         var isPast = isRecorded || log is not null;
+        var warn = WarnOnce(wanted, error);
         await using var debugged = !parse.GetValue(debug) ? null
-            : await DebuggedModule.LoadAsync(configured, wanted, options, ReadsStandardInput(parse), error, cancellation)
+            : await DebuggedModule.LoadAsync(configured, wanted, options, ReadsStandardInput(parse), error, warn, cancellation)
                 .ConfigureAwait(false);
         // A debugged call must run only once, so it cannot be the call that shows whether the module keeps state.
         HashSet<string> stateful = debugged?.Module.Workers.Code is { TakesState: true } ? [wanted] : [];
         var needsWorker = debugged is null || (isPast && KafkaLeadIn.CalledInLeadIn(configured, stateful).Contains(wanted));
         var withCode = needsWorker ? configured : OfflineModules.Without(configured, wanted);
-        await using var modules = LocalModules.Load(withCode, options.Code, error, options.WorkersOf, text =>
-        {
-            // A load failure of the requested module is reported once, at the end.
-            if (!text.StartsWith($"Module {wanted} ", StringComparison.Ordinal)) error.WriteLine(text);
-        });
+        await using var modules = LocalModules.Load(withCode, options.Code, error, options.WorkersOf, warn);
         var module = debugged?.Module ?? modules.ByName.GetValueOrDefault(wanted)
             ?? throw new BadArgumentsException($"Module \"{wanted}\" has no \"code\" in {options.Pipeline} and is not a built-in module.");
         var given = failed?.Input;
@@ -284,6 +282,16 @@ internal sealed class TryCommand
             ? $"(analytics records {pipeline.DeviceWindows[lookup.WindowName].SourceName} --limit 10000; {records}) "
                 + $"| analytics modules try {module} --records - --station {id}"
             : $"{records} --station {id} | analytics modules try {module} --records -";
+    }
+
+    // With --debug, two workers run the module. A load failure of the requested module is reported at the end.
+    private static Action<string> WarnOnce(string wanted, TextWriter error)
+    {
+        var seen = new ConcurrentDictionary<string, bool>(StringComparer.Ordinal);
+        return text =>
+        {
+            if (!text.StartsWith($"Module {wanted} ", StringComparison.Ordinal) && seen.TryAdd(text, true)) error.WriteLine(text);
+        };
     }
 
     private bool ReadsStandardInput(ParseResult parse) =>

@@ -14,15 +14,16 @@ internal sealed class ModuleFolder : IAsyncDisposable
 {
     private PipelineConfiguration? used;
 
-    public ModuleFolder(string? code = null, TimeProvider? time = null, string variable = "HOME", string? python = null)
+    public ModuleFolder(string? code = null, TimeProvider? time = null, string variable = "HOME", string? python = null, bool probes = false)
     {
         if (code is not null) Write("m.py", code);
         Loader = new ModuleLoader(
             new CodeOptions { Folders = [Root, AppContext.BaseDirectory], Variables = [variable], Pythons = [python ?? CodeOptions.DefaultPython] },
-            _ => new WorkerLimits(1, 1), NullLogger.Instance, Warnings.Enqueue, time ?? TimeProvider.System);
+            _ => Limits, NullLogger.Instance, Warnings.Enqueue, time ?? TimeProvider.System) { Probes = probes };
     }
 
     public string Root { get; } = Directory.CreateTempSubdirectory("analytics-module-").FullName;
+    public WorkerLimits Limits { get; init; } = new(1, 1);
     public ModuleLoader Loader { get; }
     public ConcurrentQueue<string> Warnings { get; } = new();
     public IModule Module => Loader.Use(used ??= Pipeline())["m"];

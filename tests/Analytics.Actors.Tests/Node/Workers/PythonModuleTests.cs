@@ -350,14 +350,15 @@ public sealed class PythonModuleTests : IAsyncLifetime
     [Trait("Tier", "Gate")]
     public async Task Exit_handlers_run_if_the_channel_closes_right_after_a_reply(string keyword)
     {
-        // The thread that writes the reply never continues, so the node always closes the channel first.
+        // The thread that writes the reply continues only after the worker has seen the end of the channel.
         var module = Load($$"""
             import atexit, os, pathlib, threading
             atexit.register(lambda: pathlib.Path(__file__).with_name('ended').touch())
             write = os.write
             def write_and_block(descriptor, data):
                 write(descriptor, data)
-                threading.Event().wait()
+                for thread in set(threading.enumerate()) - {threading.current_thread()}:
+                    thread.join()
             {{keyword}} f(a, b):
                 os.write = write_and_block
                 return {}
