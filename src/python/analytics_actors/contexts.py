@@ -25,11 +25,12 @@ def with_current_options(work: Callable[[], None]) -> Callable[[], None]:
             setter()
         work()
 
-    return functools.partial(contextvars.copy_context().run, run)
+    context = contextvars.copy_context()
+    return lambda: context.run(run)
 
 
 def event_loop() -> Any:
-    """Return the event loop of the main thread. The module may already have bound its clients to that loop."""
+    """Return the event loop of the main thread. The module may already have bound its clients to that loop, or may run it in a thread."""
     # Importing asyncio is slow, and most modules do not need it.
     import asyncio
 
@@ -37,7 +38,7 @@ def event_loop() -> Any:
         with warnings.catch_warnings():
             warnings.simplefilter("ignore", DeprecationWarning)
             loop = asyncio.get_event_loop()
-        if not loop.is_closed():
+        if not loop.is_closed() and not loop.is_running():
             return loop
     except RuntimeError:
         # The thread has no loop.

@@ -6,13 +6,16 @@ A result loses information if its reader cannot recover a value or a label. A st
 from __future__ import annotations
 
 import collections
+import contextlib
 import datetime
 import enum
 import math
+import re
 import sys
 import threading
 import warnings
-from typing import Any, Callable, Collection, DefaultDict, Dict, NamedTuple, Optional, Set, Tuple
+from contextvars import ContextVar
+from typing import Any, Callable, Collection, DefaultDict, Dict, Iterator, List, NamedTuple, Optional, Set, Tuple
 
 Path = Tuple[Any, ...]
 
@@ -24,6 +27,7 @@ PLACES_MAX = 10
 
 KEY_LENGTH_MAX = 60
 
+_DIGIT = re.compile(r"\d")
 _EXACT = frozenset({str, int, bool, type(None)})
 _SCALARS = _EXACT | {float}
 
@@ -40,18 +44,26 @@ class Loss(NamedTuple):
     text: str
 
 
-_report: Optional[Callable[[Loss], None]] = None
+_report: ContextVar[Optional[Callable[[Loss], None]]] = ContextVar("report", default=None)
+_first_texts: Dict[Tuple[Any, str, str], str] = {}
 
 
-def report_as_warnings() -> None:
-    """Issue a Python warning for each finding, unless a worker already reports them."""
-    global _report
-    _report = _report or (lambda loss: warnings.warn(f"{loss.text}.", ConversionWarning, stacklevel=1))
+@contextlib.contextmanager
+def as_warnings(function: Callable[..., Any]) -> Iterator[None]:
+    """Issue the findings about a module's function as Python warnings. A cause keeps its first text, so that Python shows it once."""
+    found: List[Loss] = []
+    token = _report.set(found.append)
+    try:
+        yield
+    finally:
+        _report.reset(token)
+    code = getattr(function, "__code__", type(function))
+    for text in dict.fromkeys(_first_texts.setdefault((code, loss.kind, loss.place), loss.text) for loss in found):
+        warnings.warn(f"{text}.", ConversionWarning, stacklevel=4)
 
 
 def report_once(send: Callable[[Loss], None]) -> None:
     """Pass the first finding of each kind and place to ``send``."""
-    global _report
     places: DefaultDict[str, Set[str]] = collections.defaultdict(set)
     lock = threading.Lock()
 
@@ -62,7 +74,7 @@ def report_once(send: Callable[[Loss], None]) -> None:
                 known.add(loss.place)
                 send(loss)
 
-    _report = report
+    _report.set(report)
 
 
 def has_infinity(array: Any) -> bool:
@@ -77,12 +89,13 @@ def check(value: Any, subject: str, is_finite: bool, convert: Callable[[Any], An
     :param convert: Returns what the encoder writes for a value of another type.
     :param name_of: Returns the field name for a key.
     """
-    if _report is None or (is_finite and type(value) is dict and _is_plain(value, 0)):
+    report = _report.get()
+    if report is None or (is_finite and type(value) is dict and _is_plain(value, 0)):
         return
     search = _Search(subject, _SCALARS if is_finite else _EXACT, convert, name_of)
     search.visit(value, ())
     for loss in search.found.values():
-        _report(loss)
+        report(loss)
 
 
 # Every call pays for this test, so it builds no paths.
@@ -94,8 +107,10 @@ def _is_plain(fields: Dict[Any, Any], depth: int) -> bool:
 
 
 def _is_plain_container(value: Any, depth: int) -> bool:
-    if depth > DEPTH_MAX or type(value) is not list:
-        return depth > DEPTH_MAX or (type(value) is dict and _is_plain(value, depth))
+    if depth > DEPTH_MAX:
+        return True
+    if type(value) is not list:
+        return type(value) is dict and _is_plain(value, depth)
     for item in value:
         if type(item) not in _SCALARS and not _is_plain_container(item, depth + 1):
             return False
@@ -141,17 +156,24 @@ class _Search:
             self._add(name, path, f"contains {name}, which becomes null (None). Use a finite number or None")
 
     def _visit_fields(self, fields: Collection[Tuple[Any, Any]], path: Path) -> None:
-        keys: Dict[str, Any] = {}
+        if problem := self._find_changed_key([key for key, _ in fields]):
+            self._add("key", path, problem)
         for key, value in fields:
-            name = key if type(key) is str else self._name_of(key)
-            if self._is_state:
-                if not isinstance(key, str) or isinstance(key, enum.Enum):
-                    self._add("key", path, f"has the key {_show(key)}, but the next call receives the string {_show(name)}. Use str(key) to write and to read")
-            elif name in keys:
-                self._add("key", path, f"has the keys {_show(keys[name])} and {_show(key)}, which become one field. Use distinct strings as keys")
-            keys[name] = key
             if type(value) not in self._unchanged:
                 self.visit(value, (*path, key))
+
+    def _find_changed_key(self, keys: List[Any]) -> Optional[str]:
+        named: Dict[str, Any] = {}
+        for key in keys:
+            name = str(key) if type(key) in (str, int) else self._name_of(key)
+            if self._is_state and (not isinstance(key, str) or isinstance(key, enum.Enum)):
+                return f"has the key {_show(key)}, but the next call receives the string {_show(name)}. Use str(key) to write and to read"
+            if name in named:
+                return f"has the keys {_show(named[name])} and {_show(key)}, which become one field. Use distinct strings as keys"
+            if name == "null" and isinstance(key, float) and math.isinf(key):
+                return f"has the key {_show(key)}, which becomes 'null'. Use str(key)"
+            named[name] = key
+        return None
 
     def _visit_converted(self, value: Any, path: Path) -> None:
         if self._numpy is not None and isinstance(value, (self._numpy.ndarray, self._numpy.void)):
@@ -164,7 +186,7 @@ class _Search:
         elif type(value).__name__ == "Decimal":
             if value.is_infinite():
                 self._visit_number(math.inf, path)
-            elif value.is_finite() and type(value)(str(self._convert(value))) != value:
+            elif value.is_finite() and value not in (type(value)(str(self._convert(value))), value.from_float(float(value))):
                 self._add("digits", path, "is a Decimal with more digits than a float keeps. Round it with quantize(), or return str(value)")
         elif hasattr(type(value), "reset_index") and hasattr(value, "index"):
             self._visit_table(value, path)
@@ -174,14 +196,18 @@ class _Search:
     def _visit_table(self, table: Any, path: Path) -> None:
         index = table.index
         if len(index) and not (index.name is None and index.dtype.kind in "iu" and index.tolist() == list(range(len(index)))):
-            self._add("index", path, f"is a {type(table).__name__} whose index is dropped. Call reset_index() to keep the labels, or reset_index(drop=True)")
+            keep = "reset_index()" if table.ndim > 1 else "to_dict()"
+            self._add("index", path, f"is a {type(table).__name__} whose index is dropped. Call {keep} to keep labels, or else reset_index(drop=True)")
+        values = table.to_numpy()
         if table.ndim > 1:
-            self._visit_fields([(column, None) for column in table.columns], path)
-        self.visit(table.to_numpy(), path)
+            self._visit_fields(list(zip(table.columns, values.T)), path)
+        else:
+            self.visit(values, path)
 
     def _add(self, kind: str, path: Path, problem: str) -> None:
-        # A key with a digit is usually data, such as an id or a time.
-        place = ".".join(_show(key) if isinstance(key, str) and not any(map(str.isdigit, key)) else "*" for key in path)
+        # Apart from the fields of a result, a key with a digit is usually data, such as an id or a time.
+        named = 0 if self._is_state else 1
+        place = ".".join(_show(key) if isinstance(key, str) and (depth < named or not _DIGIT.search(key)) else "*" for depth, key in enumerate(path))
         if (kind, place) not in self.found:
             where = "".join("[...]" if key is ... else f"[{_show(key)}]" for key in path)
             self.found[kind, place] = Loss(f"{self._subject} {kind}", place, f"{'' if path else 'the '}{self._subject}{where} {problem}")

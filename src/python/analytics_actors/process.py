@@ -76,9 +76,10 @@ def _kill_group_at_exit() -> None:
     # The shell waits for the end of a pipe that only this process holds open. It needs far less memory than another interpreter.
     held = [writer]
     os.register_at_fork(after_in_child=lambda: os.close(held.pop()) if held else None)
-    script = "trap '' TERM; exec 3<&0 >/dev/null 2>&1; (read line <&3; kill -s KILL 0) &"
+    # The resource tracker of multiprocessing ignores SIGTERM, and removes shared memory during the pause.
+    script = "trap '' TERM; exec 3<&0 >/dev/null 2>&1; (read line <&3; kill -s TERM 0; sleep 1; kill -s KILL 0) &"
     with contextlib.suppress(OSError):
-        os.waitpid(os.posix_spawn("/bin/sh", ["sh", "-c", script], {}, file_actions=[(os.POSIX_SPAWN_DUP2, reader, 0)]), 0)
+        os.waitpid(os.posix_spawn("/bin/sh", ["sh", "-c", script], os.environ, file_actions=[(os.POSIX_SPAWN_DUP2, reader, 0)]), 0)
     os.close(reader)
 
 

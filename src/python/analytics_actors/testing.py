@@ -17,7 +17,7 @@ from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Tuple
 from . import program
 from .arrays import restore_arrays
 from .groups import check_returned, state_of
-from .losses import ConversionWarning, report_as_warnings
+from .losses import ConversionWarning, as_warnings
 from .results import to_reply
 from .saved_input import SavedInput, load_input
 from .state import encode_state, read_state
@@ -31,8 +31,6 @@ SETTLE_MS = 60_000
 
 # The text must match ConversionLoss.cs.
 _LOSS_PREFIX = "Lossy conversion in module "
-
-report_as_warnings()
 
 
 class Run:
@@ -113,8 +111,9 @@ def call(function: Callable[..., Any], station_id: str, module_input: Mapping[st
         import asyncio
 
         returned = asyncio.run(returned)
-    _check_result(returned)
-    saved = read_state(encode_state(attempt))
+    with as_warnings(function):
+        _check_result(returned)
+        saved = read_state(encode_state(attempt))
     state.clear()
     state.update(saved)
     return returned
@@ -134,11 +133,12 @@ def call_vectorized(
 
         returned = asyncio.run(returned)
     check_returned(list(inputs), returned, attempt)
-    for outcome in returned.values():
-        _check_result(outcome)
-    if state is not None and attempt is not None:
-        succeeded = [station for station in inputs if not isinstance(returned.get(station), BaseException)]
-        state.update({station: read_state(encode_state(state_of(attempt, station))) for station in succeeded})
+    with as_warnings(function):
+        for outcome in returned.values():
+            _check_result(outcome)
+        if state is not None and attempt is not None:
+            succeeded = [station for station in inputs if not isinstance(returned.get(station), BaseException)]
+            state.update({station: read_state(encode_state(state_of(attempt, station))) for station in succeeded})
     return dict(returned)
 
 

@@ -181,6 +181,7 @@ class Coroutines:
         self._channel, self._call, self._folders, self._limit = channel, call, folders, threads
         self._loop = loop or event_loop()
         self._context = contextvars.copy_context()
+        self._stopped = threading.Event()
         self._waiting: "collections.deque[Tuple[int, bytes, bytes, Optional[str]]]" = collections.deque()
         self._is_told = False
         self._tasks: Dict[int, Any] = {}
@@ -196,8 +197,15 @@ class Coroutines:
                 # For a debugger, the cancellation raises an exception at the place where the module waits.
                 for task in self._tasks.values():
                     task.cancel()
+            except RuntimeError:
+                if not self._loop.is_running():
+                    raise
+                # A thread of the module has just begun to run the loop, and thus runs the calls.
+                self._stopped.wait()
+                return
 
     def stop(self) -> None:
+        self._stopped.set()
         self._loop.call_soon_threadsafe(self._loop.stop)
 
     @property

@@ -7,7 +7,7 @@ public sealed class ConversionLossTests
 {
     private const string Prelude = """
         import collections, dataclasses, datetime, decimal, enum, json, math, random, warnings, numpy
-        from analytics_actors import protocol, testing
+        from analytics_actors import losses, protocol, testing
         Pair = collections.namedtuple("Pair", "low high")
         Box = dataclasses.make_dataclass("Box", ["content"])
         Mode = enum.IntEnum("Mode", "AC DC")
@@ -15,7 +15,9 @@ public sealed class ConversionLossTests
         def warned(action):
             with warnings.catch_warnings(record=True) as caught:
                 warnings.simplefilter("always")
-                action()
+                losses._first_texts.clear()
+                with losses.as_warnings(action):
+                    action()
             return [str(one.message) for one in caught if one.category is testing.ConversionWarning]
 
         def check_results(exact, lossy):
@@ -67,7 +69,7 @@ public sealed class ConversionLossTests
              numpy.ma.masked_invalid([1, math.inf]), numpy.ma.masked, numpy.array(["2025-05-01"], "datetime64[ns]"), numpy.float32(0.1), numpy.array(2.0)],
             [(math.inf, "infinity"), (numpy.float32("-inf"), "infinity"), (numpy.array([[1, math.inf]]), "infinity"), (decimal.Decimal("inf"), "infinity"),
              (numpy.array([None, math.inf]), "infinity"), ({math.inf}, "infinity"), (decimal.Decimal(1) / 3, "digits"), ({2: 1, "2": 1}, "one field"),
-             ({("a", "b"): 1, "a.b": 1}, "one field"), (Pair(1, 2), "names"), (numpy.zeros(2, [("kw", "f8")]), "names")])
+             ({("a", "b"): 1, "a.b": 1}, "one field"), ({math.inf: 1}, "null"), (Pair(1, 2), "names"), (numpy.zeros(2, [("kw", "f8")]), "names")])
         """)).ShouldBe("right");
 
     [PandasFact]
