@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Node.Workers;
 
 namespace Analytics.Actors.Node.Configuration;
 
@@ -24,6 +25,9 @@ internal sealed record CodeOptions
 
     /// <summary>True if the node accepts and runs the code that callers with the right <c>deploy</c> upload.</summary>
     public bool Deploy { get; init; }
+
+    /// <summary>Returns the limits of a pool in the same configuration, so that an offline command runs the code as a node does.</summary>
+    public Func<string, WorkerLimits> WorkersOf { get; init; } = _ => new WorkerLimits(Environment.ProcessorCount, 1);
 
     /// <summary>
     /// Returns the allowlist for a user who runs a pipeline without a node configuration. It allows the module folder beside the pipeline file.

@@ -213,7 +213,7 @@ internal sealed record NodeOptions
         };
         options = options with { History = StoreOptions.ReadHistory(root.Section("history"), options.Store) };
         root.Close();
-        return options;
+        return options with { Code = options.Code with { WorkersOf = options.WorkersOf } };
     }
 
     internal static string Text(double value) => value.ToString(CultureInfo.InvariantCulture);

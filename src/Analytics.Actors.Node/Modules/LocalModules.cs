@@ -26,7 +26,7 @@ internal sealed class LocalModules : IAsyncDisposable
     public IReadOnlyDictionary<string, IModule> ByName { get; }
 
     /// <param name="error">Receives the modules' output and warnings.</param>
-    /// <param name="limitsOf">Returns the worker limits of a pool. If null, each module gets one process of a default pool.</param>
+    /// <param name="limitsOf">Returns the worker limits of a pool. If null, each module gets one process of its pool.</param>
     /// <param name="warn">Receives the warnings instead of <paramref name="error"/>.</param>
     public static LocalModules Load(
         PipelineConfiguration pipeline, CodeOptions code, TextWriter error, Func<string, WorkerLimits>? limitsOf = null,
@@ -34,8 +34,8 @@ internal sealed class LocalModules : IAsyncDisposable
     {
         var logging = LoggerFactory.Create(builder => builder.AddProvider(new PlainLog(error)));
         var loader = new ModuleLoader(
-            code, limitsOf ?? (_ => new WorkerLimits(1, 1) { NativeThreads = 1 }), logging.CreateLogger("modules"), warn ?? error.WriteLine,
-            TimeProvider.System);
+            code, limitsOf ?? (pool => code.WorkersOf(pool) with { Processes = 1, MemoryBytes = null }), logging.CreateLogger("modules"),
+            warn ?? error.WriteLine, TimeProvider.System);
         var catalog = ModuleCatalog.WithBuiltIns(pipeline.CodeTables);
         var modules = catalog.Names.ToDictionary(name => name, name => catalog.Find(name)!, StringComparer.Ordinal);
         foreach (var (name, module) in loader.Use(pipeline)) modules[name] = module;

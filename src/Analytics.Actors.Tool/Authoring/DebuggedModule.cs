@@ -31,7 +31,7 @@ internal sealed partial class DebuggedModule : IAsyncDisposable
         output = Duplicate(StandardError);
         isTerminal = tcgetattr((int)input.DangerousGetHandle(), terminalModes) == 0;
         var terminal = new WorkerTerminal((int)input.DangerousGetHandle(), (int)output.DangerousGetHandle());
-        var limits = options.WorkersOf(module.Pool) with { Processes = 1, Threads = 1, Terminal = terminal };
+        var limits = options.WorkersOf(module.Pool) with { Processes = 1, Terminal = terminal };
         var alone = new Dictionary<string, ModuleConfiguration> { [module.Name] = module with { Handler = null } };
         loaded = LocalModules.Load(pipeline with { Modules = alone }, options.Code, error, _ => limits, ConversionLoss.Only(warn));
     }

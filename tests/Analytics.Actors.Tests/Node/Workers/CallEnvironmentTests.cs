@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Workers;
 using Analytics.Actors.Tests.Tool.Cli;
 using static Analytics.Actors.Tests.Node.Workers.ModuleFolder;
@@ -6,6 +7,7 @@ using static Analytics.Actors.Tests.Node.Workers.ModuleFolder;
 namespace Analytics.Actors.Tests.Node.Workers;
 
 /// <summary>Tests that a Python call finds the same options wherever it runs.</summary>
+[Trait("Tier", "Component")]
 public sealed class CallEnvironmentTests
 {
     [Theory]
@@ -26,6 +28,19 @@ public sealed class CallEnvironmentTests
                 return {"fee": decimal.Decimal("4.125").quantize(decimal.Decimal("0.01")), "tenant": tenant.get()}
             """) { Limits = new WorkerLimits(1, threads) };
         Text((await folder.CallAsync()).Json).ShouldBe("""{"fee":4.13,"tenant":"north"}""");
+    }
+
+    [Fact]
+    public async Task A_module_can_run_the_event_loop_of_the_main_thread_itself()
+    {
+        await using var folder = new ModuleFolder("""
+            import asyncio, threading
+            asyncio.set_event_loop(loop := asyncio.new_event_loop())
+            threading.Thread(target=loop.run_forever, daemon=True).start()
+            async def f(station, data): return await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(asyncio.sleep(0.1, {"n": 1}), loop))
+            """);
+        Text((await folder.CallAsync()).Json).ShouldBe("""{"n":1}""");
+        folder.Warnings.ShouldBeEmpty();
     }
 
     [NumPyFact]
@@ -63,7 +78,7 @@ public sealed class CallEnvironmentTests
                 signal.signal(signal.SIGALRM, signal.SIG_IGN)
                 state["last"] = database.execute("SELECT 7").fetchone()
                 return {"seen": "-".join(map(str, [*state["last"], hash("text"), os.environ["OMP_NUM_THREADS"]]))}
-            """) { Limits = new WorkerLimits(Environment.ProcessorCount, 1) };
+            """) { Limits = NodeConfiguration.CodeFor("pipeline.json").WorkersOf("default") };
         var seen = Text((await folder.CallAsync()).Json).Split('"')[3];
         var warning = folder.Warnings.ShouldHaveSingleItem();
         folder.Write("modules/m.py", await File.ReadAllTextAsync($"{folder.Root}/m.py")).Write("pipeline.json", Pipeline().Text)

@@ -3,6 +3,7 @@ using Analytics.Actors.Node.Workers;
 namespace Analytics.Actors.Tests.Node.Workers;
 
 /// <summary>Tests the warnings about results and private states that lose information as JSON.</summary>
+[Trait("Tier", "Component")]
 public sealed class ConversionLossTests
 {
     private const string Prelude = """
