@@ -119,6 +119,14 @@ internal sealed class PositionLookup : IDisposable
     public Task<IReadOnlyDictionary<TopicPartition, long>> EndsAsync(IReadOnlyList<TopicPartition> partitions) =>
         QueryAsync<IReadOnlyDictionary<TopicPartition, long>>("fetch the end offsets", () => ends.Read(partitions, timeout));
 
+    /// <summary>Returns the end offset of a partition, including the records of open transactions.</summary>
+    public Task<long> HighWatermarkAsync(TopicPartition partition) => QueryAsync("fetch the high watermark", () =>
+    {
+        var end = new TopicPartitionOffsetSpec { TopicPartition = partition.ToClient(), OffsetSpec = OffsetSpec.Latest() };
+        var uncommitted = new ListOffsetsOptions { IsolationLevel = IsolationLevel.ReadUncommitted, RequestTimeout = timeout };
+        return admin.ListOffsetsAsync([end], uncommitted).GetAwaiter().GetResult().ResultInfos[0].TopicPartitionOffsetError.Offset.Value;
+    });
+
     /// <summary>
     /// Returns the last stable offsets of the partitions whose leaders respond. It does not wait for other queries, and an unavailable broker or
     /// partition does not fail the others. Do not call this method after disposal.

@@ -43,6 +43,24 @@ public sealed class SwitchOverTests(SharedKafka kafka)
     }
 
     [RealKafkaFact]
+    public async Task An_offset_inside_an_open_transaction_is_not_beyond_the_end()
+    {
+        await using var cluster = await StartAsync("earliest");
+        using var records = new CountedRecords(cluster);
+        var sent = await FillAsync(records);
+        using var producer = new ProducerBuilder<Null, string>(
+            new ProducerConfig { BootstrapServers = cluster.Bootstrap, TransactionalId = group, TransactionTimeoutMs = 600_000 }).Build();
+        producer.InitTransactions(TimeSpan.FromMinutes(1));
+        producer.BeginTransaction();
+        await producer.ProduceAsync(new TopicPartition(Cluster.Feed, 1), new Message<Null, string> { Value = "[]" });
+        Commit(group, Cluster.Feed, (0, 2), (1, 4), (2, 3), (3, 3));
+        cluster.StartNode("node-1");
+        await records.WaitUploadedAsync([sent[0][2]]);
+        producer.CommitTransaction();
+        await AssertNothingElseAsync(records);
+    }
+
+    [RealKafkaFact]
     public async Task Groups_that_disagree_hold_all_topics_until_the_outdated_offsets_are_deleted()
     {
         await using var cluster = await StartAsync("latest");

@@ -72,7 +72,11 @@ internal sealed class TopicStarts(ICheckpointStore store, PositionLookup lookup,
         if (!groups.Offsets.TryGetValue(partition, out var found))
             throw new BrokerUnavailableException($"Cannot fetch the offset of consumer group {position.Group} for {partition}.");
         // The group has processed everything before its offset, even if it has continued since the start.
-        return found <= log.High ? found.Value : await FallbackAsync(partition, position, start, log, found).ConfigureAwait(false);
+        if (found <= log.High) return found.Value;
+        // The library also reads uncommitted records, so its offset can be inside an open transaction.
+        if (found is not null && found <= await lookup.HighWatermarkAsync(partition).ConfigureAwait(false))
+            throw new BrokerUnavailableException($"The committed offset {found} of {partition} is inside an open transaction.");
+        return await FallbackAsync(partition, position, start, log, found).ConfigureAwait(false);
     }
 
     private async Task<long> FallbackAsync(TopicPartition partition, StartPosition position, TopicStart? start, LogRange log, long? beyondEnd)
@@ -81,8 +85,8 @@ internal sealed class TopicStarts(ICheckpointStore store, PositionLookup lookup,
         var first = isLatest ? await LatestAsync(partition, start, log).ConfigureAwait(false) : log.Low;
         if (log.Low == log.High && beyondEnd is null) return first;
         var cause = beyondEnd is null ? $"Consumer groups {position.Group} and {position.Group}-{partition.Topic} have no committed offset for {partition}"
-            : $"The committed offset {beyondEnd} of consumer group {position.Group} is beyond the end of {partition}, which is {log.High}";
-        warn($"{cause}. Starting at the {(isLatest ? "latest" : "earliest")} offset, {first}, as \"startFallback\" specifies. "
+            : $"The committed offset {beyondEnd} of the old consumer group is beyond the end of {partition}, which is {log.High}";
+        warn($"{cause}. Starting at the {(isLatest ? "latest" : "earliest")} offset, {first}, according to \"startFallback\". "
             + "To start elsewhere, run \"analytics positions set\".");
         return first;
     }
