@@ -22,7 +22,7 @@ internal sealed class KafkaImport(ImportLog log)
     /// <summary>The value of <c>auto_offset_reset</c>, or null if it is unknown. A consumer that does not set it has the default of kafka-python.</summary>
     public string? Reset => reset ?? (isResetUnknown || Group is null ? null : "latest");
 
-    /// <summary>The <c>start</c> of the topics, or null if the file does not tell. With an unknown group, only <c>earliest</c> skips nothing.</summary>
+    /// <summary>The <c>start</c> of the topics, or null if the file does not specify it. With an unknown group, only <c>earliest</c> skips nothing.</summary>
     public string? Start => Group is not null ? $"group:{Group}" : isGroupUnknown && Reset == "latest" ? null : Reset;
 
     public JsonObject Write()
@@ -34,7 +34,7 @@ internal sealed class KafkaImport(ImportLog log)
     /// <param name="section">The name of a nested section, or null for the whole configuration.</param>
     public void TakeOptions(string path, JsonNode? value, string? section = null)
     {
-        isResetUnknown |= section is null or "consumer" && log.IsIncomplete(path);
+        if (section is null or "consumer" && log.IsIncomplete(path)) isResetUnknown = isGroupUnknown = true;
         log.Each(path, value, (key, innerPath, innerValue) => TakeOption(key, innerPath, innerValue, section));
     }
 

@@ -155,7 +155,12 @@ internal sealed class PythonImport
             if (kafka is { Group: not null, Reset: { } reset }) topic!["startFallback"] = reset;
         }
 
-        if (kafka.Start is not null)
+        if (kafka.Start is null)
+        {
+            log.Added.Add("pipeline: no \"start\", because the old consumer group is unknown. The switch-over skips records until you set it"
+                + (kafka.Reset is null ? "" : $". Also set \"startFallback\" to {kafka.Reset}"));
+        }
+        else
         {
             log.Added.Add($"pipeline: \"start\" of every declared topic: {kafka.Start}" + (kafka.Group is null
                 ? ". The old consumer group is unknown, so the switch-over can skip or repeat records"

@@ -250,6 +250,7 @@ public sealed class ConfigImportTests : IDisposable
     [InlineData("{'group_id': 'old', **read()}", true)]
     [InlineData("{'group_id': os.environ['GROUP'], 'auto_offset_reset': 'latest'}", false)]
     [InlineData("{'auto_offset_reset': os.environ['RESET']}", false)]
+    [InlineData("{**read(), 'auto_offset_reset': 'latest'}", false)]
     [InlineData("read()", false)]
     public void An_unknown_start_position_is_not_written(string kafka, bool hasGroup)
     {
