@@ -67,6 +67,7 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
         var recovered = await ReadAsync(session => RecoverAsync(session, shard, owner, epoch, releasedGracefully), cancellation, isSnapshot: true)
             .ConfigureAwait(false);
         var loss = recovered.CheckpointNumber < last.Number ? LostCommits.Checkpoints(shard, last.Number, recovered.CheckpointNumber) : recovered.Loss;
+        seen.HasStoredLoss = earlierLoss is not null;
         // If this write fails, the next takeover must find the loss again.
         if (loss is not null) await StoreLossAsync(loss).ConfigureAwait(false);
         seen.Add(shard, epoch, recovered.CheckpointNumber);
@@ -236,8 +237,13 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
         }
     }
 
-    private ValueTask<IReadOnlyList<ChangedRule>> StoreLossAsync(string loss) =>
-        PinRulesAsync([new RoutingRule(LostCommits.RuleName(storeId), loss)], CancellationToken.None);
+    // Every poll finds a lost configuration version again.
+    private async Task StoreLossAsync(string loss)
+    {
+        if (seen.HasStoredLoss) return;
+        await PinRulesAsync([new RoutingRule(LostCommits.RuleName(storeId), loss)], CancellationToken.None).ConfigureAwait(false);
+        seen.HasStoredLoss = true;
+    }
 
     private async ValueTask<long> CheckConfigurationAsync(StoreSession session)
     {
@@ -248,7 +254,8 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
     }
 
     /// <param name="above">The last epoch of this process. The store may have lost it, but a commit or a message of that epoch may still be in flight.</param>
-    private async ValueTask<(Epoch Epoch, bool ReleasedGracefully, string? Loss)> RaiseEpochAsync(StoreSession session, ShardId shard, string owner, Epoch above)
+    private async ValueTask<(Epoch Epoch, bool ReleasedGracefully, string? Loss)> RaiseEpochAsync(
+        StoreSession session, ShardId shard, string owner, Epoch above)
     {
         session.Lock("SELECT 1 FROM shard WHERE shard = $1 FOR NO KEY UPDATE", shard.Value);
         var released = session.Query("SELECT released FROM shard WHERE shard = $1", row => row.Boolean(0), shard.Value);

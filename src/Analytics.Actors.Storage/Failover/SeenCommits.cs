@@ -16,6 +16,8 @@ internal sealed class SeenCommits
 
     public long Configuration => Interlocked.Read(ref configuration);
 
+    public bool HasStoredLoss { get; set; }
+
     /// <summary>The source partitions as they were last read.</summary>
     public IReadOnlyList<PartitionRow> Sources { get; set; } = [];
 

@@ -28,6 +28,7 @@ namespace Analytics.Actors.Node.Hosting.Diagnostics;
 /// </summary>
 internal sealed class NodeObserver : IDisposable
 {
+    private readonly HashSet<string> reportedLosses = [];
     private readonly FetchedOffsets fetchedOffsets = new();
     private readonly ILogger logger;
     private readonly string node;
@@ -349,7 +350,8 @@ internal sealed class NodeObserver : IDisposable
     public void CommitsLost(string loss)
     {
         // Every takeover reports a stored loss.
-        if (StoreLoss == loss) return;
+        lock (reportedLosses)
+            if (!reportedLosses.Add(loss)) return;
         StoreLoss ??= loss;
         AddProblem("store", "", loss);
         logger.CommitsLost(loss);
