@@ -5,7 +5,7 @@ namespace Analytics.Actors.Core.Windows.Grids;
 /// <summary>
 /// Detects a series without a <c>kind</c> that is probably a cumulative counter. Power also rises for hours, so rising is not enough: a
 /// series must rise for most of a day without a drop, or creep upwards from a high level as a meter reading does. A series that has
-/// fallen is no counter, and an interpolated gap is no rise. The detector allocates nothing and is not persisted.
+/// fallen is not a counter, and an interpolated gap is not a rise. The detector allocates nothing and is not persisted.
 /// </summary>
 internal struct CounterDetector
 {
@@ -23,7 +23,7 @@ internal struct CounterDetector
     private byte creepingRecords;
     private bool isReported;
 
-    // One bit for each of the first series that has fallen. A rise can last longer than the window.
+    // One bit for each of the first 16 series, set once it has fallen. A rise can last longer than the window.
     private ushort fallen;
 
     /// <summary>Examines a changed grid. Warns at most once per period.</summary>
@@ -50,7 +50,7 @@ internal struct CounterDetector
                 var value = column[((grid.Count - 1) * column.Width) + key];
                 if (double.IsNaN(value)) continue;
                 var hasGrown = HasOnlyGrown(grid, column, key, quantity);
-                if (HasFallen(grid, column, key, quantity, hasGrown || before is null ? grid.Count : 2))
+                if (HasFallen(grid, column, key, quantity, hasGrown || before is null ? grid.Count : 3))
                 {
                     fallen |= bit;
                     break;
@@ -73,13 +73,14 @@ internal struct CounterDetector
 
     private static bool HasFallen(GridColumns grid, GridColumn column, int key, SeriesQuantity quantity, int rows)
     {
-        var earlier = double.NaN;
+        var (earlier, hasDropped) = (double.NaN, false);
         for (var row = Math.Max(0, grid.Count - rows); row < grid.Count; row++)
         {
             var value = column[(row * column.Width) + key];
-            // An energy counter may restart with each session or day.
-            if (value < earlier && (quantity != SeriesQuantity.Energy || value > earlier / 4)) return true;
-            if (!double.IsNaN(value)) earlier = value;
+            if (double.IsNaN(value) || value == earlier) continue;
+            // A counter also drops once, at a reset or a glitch.
+            if (value < earlier && (hasDropped || quantity == SeriesQuantity.Power)) return true;
+            (earlier, hasDropped) = (value, value < earlier);
         }
 
         return false;

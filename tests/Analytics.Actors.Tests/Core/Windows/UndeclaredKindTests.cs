@@ -43,9 +43,15 @@ public class UndeclaredKindTests
     [InlineData("value")]
     public void A_series_that_has_fallen_or_is_interpolated_is_not_reported(string name)
     {
-        Warnings(name, 60, 24, Samples(100, 60 * MinuteMs, hour => hour == 0 ? 12 : 10 + hour)).ShouldBeEmpty();
+        Warnings(name, 60, 24, Samples(100, 60 * MinuteMs, hour => 10 + Math.Abs(hour - 2))).ShouldBeEmpty();
         Warnings(name, 60, 24, Samples(100, 60 * MinuteMs, hour => hour * 22 / 7.0)).ShouldBeEmpty();
     }
+
+    [Theory]
+    [InlineData("kwh", 50_002.999)]
+    [InlineData("value", 0)]
+    public void A_counter_with_a_glitch_is_reported(string name, double glitch) =>
+        Warnings(name, 60, 168, Samples(40, 60 * MinuteMs, hour => hour == 2 ? glitch : 50_000 + (3 * hour))).ShouldContain(one => one.Kind == "probable-counter");
 
     [SharedDataFact, Trait("Suite", "properties")]
     public void No_published_series_is_reported_but_the_running_total_of_each_load_is()
