@@ -92,7 +92,8 @@ internal sealed class DeployCommands
             SortedSet<string> hidden = new(StringComparer.Ordinal);
             var files = DeployedFiles.Of(InputFiles.Pipeline(file), new CodeOptions { Folders = [.. folders] }, name => hidden.Add(name));
             if (hidden.Count > 0)
-                error.WriteLine(Visible($"Warning: Hidden files are not deployed: {string.Join(", ", hidden)}. If a module reads one, use its \"settings\"."));
+                error.WriteLine(Visible($"Warning: Hidden files are not deployed: {string.Join(", ", hidden)}. "
+                    + "If a module needs such a file, move the values to the module's \"settings\"."));
             // A dry run can rehearse new settings of the shipped modules.
             if (files.Count == 0 && !isDryRun)
                 throw new BadArgumentsException($"No module in {file} has code of its own. To apply the file, run \"analytics config apply\".");
