@@ -49,7 +49,7 @@ internal static class ModuleAssembly
         try
         {
             var module = Construct(type, settings, tables, isHandler, unused);
-            Contexts.Add(module, (LoadContext)AssemblyLoadContext.GetLoadContext(type.Assembly)!);
+            Contexts.Add(module, (LoadContext)ContextOf(module));
             return module;
         }
         catch (Exception problem) when (problem is not ModuleLoadException)
@@ -73,13 +73,16 @@ internal static class ModuleAssembly
         {
             if (context is not null) _ = RetiredCode.UnloadAsync(context, []);
             if (problem is ModuleLoadException) throw;
-            var cause = problem is TargetInvocationException { InnerException: { } inner } ? inner : problem;
+            var cause = problem;
+            while (cause is TargetInvocationException or TypeInitializationException && cause.InnerException is { } inner) cause = inner;
             // A constructor that validates its settings names the setting itself.
             if (cause is ArgumentException && cause.Message.StartsWith("settings.", StringComparison.Ordinal))
                 throw new ModuleLoadException(cause.Message, cause);
             throw new ModuleLoadException($"{path}: cannot load modules from this assembly: {cause.Message}", cause);
         }
     }
+
+    public static AssemblyLoadContext ContextOf(IModule module) => AssemblyLoadContext.GetLoadContext(HandlerModule.TypeOf(module).Assembly)!;
 
     /// <summary>Returns the public module types, sorted by name.</summary>
     public static IEnumerable<Type> ModulesOf(Assembly assembly) => TypesOf(assembly, typeof(IModule));

@@ -297,13 +297,13 @@ internal sealed class ModuleLoader(
         {
             IsHandler = module.HandlerOf is not null, IsVectorized = module.MaxStations > 0, SharesSettings = module.SharesSettings,
         };
-        if (!limits.IsRehearsal || !CSharpWorker.IsSupported) return await ConstructAsync(csharp, module.CallTimeoutMs, onWarning).ConfigureAwait(false);
+        if (!limits.IsRehearsal || !CSharpWorker.IsSupported) return await ConstructAsync(module, csharp, onWarning).ConfigureAwait(false);
         // As in the node, all calls share one instance.
         var threads = limits.Processes * limits.Threads;
         return new WorkerModule(module, workers => CSharpWorker.Start(csharp, threads, workers), new WorkerLimits(1, threads), log, time);
     }
 
-    private async Task<RenewableModule> ConstructAsync(CSharpCode csharp, long callTimeoutMs, Action<string> onWarning)
+    private async Task<RenewableModule> ConstructAsync(ModuleConfiguration module, CSharpCode csharp, Action<string> onWarning)
     {
         Task<VersionedModule>? creation = null;
         try
@@ -312,8 +312,9 @@ internal sealed class ModuleLoader(
             // A constructor that hangs cannot be stopped, so it gets a thread that can be abandoned.
             creation = Task.Factory.StartNew(() => ModuleVersions.Create(csharp), default, TaskCreationOptions.LongRunning, TaskScheduler.Default);
             var first = await creation.WaitAsync(WorkerGroup.StartLimit, time).ConfigureAwait(false);
+            BackgroundExceptions.Catch(ModuleAssembly.ContextOf(first.Code), RenewableModule.Reporter(module.Name, onWarning, "in its background work"));
             var type = HandlerModule.TypeOf(first.Code);
-            return new RenewableModule(first, () => ModuleVersions.Create(csharp, type), TimeSpan.FromMilliseconds(callTimeoutMs), onWarning, time);
+            return new RenewableModule(first, () => ModuleVersions.Create(csharp, type), TimeSpan.FromMilliseconds(module.CallTimeoutMs), onWarning, time);
         }
         catch (TimeoutException)
         {

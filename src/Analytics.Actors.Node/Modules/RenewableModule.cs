@@ -151,7 +151,7 @@ internal sealed class RenewableModule(VersionedModule first, Func<VersionedModul
         await RetiredCode.UnloadAsync(instances, Reporter(Name, warn)).ConfigureAwait(false);
     }
 
-    // The delegate lives as long as the load context, so a reference to an instance would prevent the unloading.
-    private static Action<Exception> Reporter(string name, Action<string> warn) =>
-        failure => warn($"A replaced instance of module {name} has failed during or after its disposal: {ModuleErrors.Outcome(failure).Reason}");
+    /// <summary>The delegate lives as long as the load context, so a reference to an instance would prevent the unloading.</summary>
+    public static Action<Exception> Reporter(string name, Action<string> warn, string where = "during or after its disposal") =>
+        failure => warn($"An instance of module {name} has failed {where}: {ModuleErrors.Outcome(failure).Reason}");
 }

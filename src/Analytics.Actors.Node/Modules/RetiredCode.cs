@@ -1,8 +1,5 @@
-using System.Diagnostics;
 using System.Reflection;
 using System.Reflection.Metadata;
-using System.Runtime.CompilerServices;
-using System.Runtime.ExceptionServices;
 using System.Runtime.Loader;
 using System.Text.Json;
 using Analytics.Actors.Core.Modules;
@@ -12,9 +9,10 @@ namespace Analytics.Actors.Node.Modules;
 /// <summary>Disposes and unloads C# modules. Their cleanup may block or throw, so it runs on its own thread, and a failure is only reported.</summary>
 internal static class RetiredCode
 {
-    // A context reports only its first unhandled exception, because a timer may throw forever.
-    private static readonly ConditionalWeakTable<AssemblyLoadContext, StrongBox<Action<Exception>?>> Contexts = [];
-    private static int hasHandler;
+    private const int CollectionsMax = 8;
+
+    private static readonly TimeSpan CollectionPause = TimeSpan.FromMilliseconds(250);
+    private static long collections;
 
     public static Task DisposeAsync(IModule module, Action<Exception>? report) => ((module as HandlerModule)?.Handler ?? (object)module) switch
     {
@@ -25,17 +23,17 @@ internal static class RetiredCode
 
     /// <summary>Disposes the remaining instances of a type, of which there is at least one, and unloads its assemblies.</summary>
     public static Task UnloadAsync(IReadOnlyList<IModule> instances, Action<Exception>? report = null) =>
-        UnloadAsync(AssemblyLoadContext.GetLoadContext(HandlerModule.TypeOf(instances[0]).Assembly)!, instances, report);
+        UnloadAsync(ModuleAssembly.ContextOf(instances[0]), instances, report);
 
     public static async Task UnloadAsync(AssemblyLoadContext context, IReadOnlyList<IModule> instances, Action<Exception>? report = null)
     {
-        Contexts.AddOrUpdate(context, new(report));
-        InstallHandler();
+        BackgroundExceptions.Catch(context, report);
         await Task.WhenAll(instances.Select(instance => DisposeAsync(instance, report))).ConfigureAwait(false);
         await RunAsync(context.Unload, report).ConfigureAwait(false);
         // The serializer caches every type that it has seen, such as settings and states. Only its handler for hot reload clears that cache.
         foreach (var handler in typeof(JsonSerializer).Assembly.GetCustomAttributes<MetadataUpdateHandlerAttribute>())
             handler.HandlerType.GetMethod("ClearCache", BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic)?.Invoke(null, [null]);
+        _ = CollectAsync(new WeakReference(context, trackResurrection: true));
     }
 
     private static async Task RunAsync(Action cleanup, Action<Exception>? report)
@@ -50,28 +48,15 @@ internal static class RetiredCode
         }
     }
 
-    // A timer or a thread of a module can still run, and find its objects disposed. Its exception would end the process.
-    private static void InstallHandler()
+    // The runtime frees static fields only after several full collections, and would rather throw OutOfMemoryException than run them.
+    private static async Task CollectAsync(WeakReference context)
     {
-        try
+        for (var count = 0; count < CollectionsMax && context.IsAlive; count++)
         {
-            if (Interlocked.Exchange(ref hasHandler, 1) == 0) ExceptionHandling.SetUnhandledExceptionHandler(Handle);
+            var last = Volatile.Read(ref collections);
+            await Task.Delay(CollectionPause).ConfigureAwait(false);
+            // The modules of one deployment share their collections.
+            if (Interlocked.CompareExchange(ref collections, last + 1, last) == last) GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
         }
-        catch (InvalidOperationException)
-        {
-            // A process has only one handler, and the application that embeds the node has set its own.
-        }
-    }
-
-    private static bool Handle(Exception failure)
-    {
-        foreach (var assembly in new StackTrace(failure).GetFrames().Select(frame => frame.GetMethod()?.Module.Assembly).OfType<Assembly>())
-        {
-            if (AssemblyLoadContext.GetLoadContext(assembly) is not { } context || !Contexts.TryGetValue(context, out var report)) continue;
-            Interlocked.Exchange(ref report.Value, null)?.Invoke(failure);
-            return true;
-        }
-
-        return false;
     }
 }

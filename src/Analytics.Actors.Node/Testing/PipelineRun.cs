@@ -49,7 +49,8 @@ public sealed class PipelineRun
         var all = new Dictionary<string, IModule>(loaded.ByName, StringComparer.Ordinal);
         foreach (var module in modules)
         {
-            if (pipeline.Modules.GetValueOrDefault(module.Name) is { } declared && Workers.VectorizedCode.Mismatch(declared.MaxStations > 0, module) is { } mismatch)
+            if (pipeline.Modules.GetValueOrDefault(module.Name) is { } declared
+                && Workers.VectorizedCode.Mismatch(declared.MaxStations > 0, module) is { } mismatch)
                 throw new ModuleLoadException($"Cannot run module {module.Name}: {mismatch}.");
         }
 

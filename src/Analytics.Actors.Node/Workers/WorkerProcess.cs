@@ -11,6 +11,7 @@ namespace Analytics.Actors.Node.Workers;
 internal sealed partial class WorkerProcess : IWorker
 {
     private const int LinesKept = 3;
+    private const int CrashReportMs = 30_000;
     private const int LineLengthMax = 2_000;
     private const int StackBytes = 256 * 1024;
     private const int KillSignal = 9;
@@ -39,7 +40,7 @@ internal sealed partial class WorkerProcess : IWorker
     private Process? process;
     private bool isEnding;
     private bool isKilled;
-    private bool hasCrashHeading;
+    private long crashReportEndMs;
     private int hasEnded;
 
     /// <param name="definition">The definition of the module to run, which is sent as the first message.</param>
@@ -275,11 +276,11 @@ internal sealed partial class WorkerProcess : IWorker
         {
             if (Array.Exists(CrashHeadings, heading => line.StartsWith(heading, StringComparison.Ordinal)))
             {
-                hasCrashHeading = true;
+                crashReportEndMs = Environment.TickCount64 + CrashReportMs;
                 lastLines.Clear();
             }
 
-            if (!hasCrashHeading && lastLines.Count == LinesKept) lastLines.Dequeue();
+            if (Environment.TickCount64 >= crashReportEndMs && lastLines.Count == LinesKept) lastLines.Dequeue();
             if (lastLines.Count < LinesKept && line.AsSpan().ContainsAnyExcept('-')) lastLines.Enqueue(line.TrimStart());
         }
 

@@ -50,7 +50,7 @@ internal sealed class ApiView
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>The timeout for requests that make every node load module code.</summary>
-    public static readonly TimeSpan LoadTimeout = TimeSpan.FromSeconds(150);
+    public static readonly TimeSpan LoadTimeout = TimeSpan.FromSeconds(190);
 
     private readonly CliContext context;
     private readonly Option<string> address = NodeClient.Address();

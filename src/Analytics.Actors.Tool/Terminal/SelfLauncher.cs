@@ -29,5 +29,6 @@ internal static class SelfLauncher
     }
 
     /// <summary>Returns the start information for an executable file.</summary>
-    public static ProcessStartInfo At(string file, IEnumerable<string> arguments) => NodeVariables.WithoutNodeVariables(WorkerProcess.StartInfo(file, arguments));
+    public static ProcessStartInfo At(string file, IEnumerable<string> arguments) =>
+        NodeVariables.WithoutNodeVariables(WorkerProcess.StartInfo(file, arguments));
 }

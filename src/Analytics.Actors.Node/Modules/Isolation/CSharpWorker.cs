@@ -28,7 +28,8 @@ internal static class CSharpWorker
         var worker = Start(code, threads: 0, probe);
         try
         {
-            if (await probe.Crash.Task.WaitAsync(WorkerGroup.StartLimit, time).ConfigureAwait(false) is { } how)
+            // A process that has not started, as after an update of the program's files, says nothing about the code.
+            if (await probe.Crash.Task.WaitAsync(WorkerGroup.StartLimit, time).ConfigureAwait(false) is { } how && worker.ProcessId > 0)
                 throw new ModuleLoadException($"{code.TypeName} would end the node. A separate process has constructed and disposed it, and {how}");
         }
         finally

@@ -81,6 +81,15 @@ public sealed class CSharpLifetimeTests
     }
 
     [Fact]
+    public async Task An_exception_in_the_background_of_live_code_is_a_warning()
+    {
+        await using var folder = new ModuleFolder();
+        folder.Use(Settings(folder.Root, "S1 thread"), Code);
+        for (var count = 0; count < 2; count++) (await folder.CallAsync()).IsNothing.ShouldBeFalse();
+        folder.Warnings.ShouldHaveSingleItem().ShouldStartWith("An instance of module m has failed in its background work: InvalidOperationException");
+    }
+
+    [Fact]
     public async Task A_rehearsed_call_has_the_input_the_result_and_the_version_of_a_live_call()
     {
         var window = TopicWindows.Create(PipelineFiles.Valid(PipelineFiles.WithTopic("""

@@ -54,7 +54,7 @@ public sealed class DeploymentMemoryTests : IAsyncLifetime
             contexts.AddRange(TrackContexts(Name));
         }
 
-        await CollectedAsync("the load contexts of old code", () => contexts.Count(context => context.IsAlive) <= 3);
+        await cluster.Node.WaitUntilAsync("the node frees the old code", () => Task.FromResult(contexts.Count(context => context.IsAlive) <= 2));
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]
