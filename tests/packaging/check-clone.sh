@@ -50,6 +50,6 @@ check "run the first command of the README" runs_the_readme_example
 check "list the benchmarks of the clone" has shuffle "$work/path/analytics" bench --list
 check "the clone copies data files next to the program" copies_data_files
 check "shell completion in the clone" complete_by "$work/path/analytics"
-cd "$clone"
+cd "$clone" || exit
 check "generate and test a C# module in the clone" tests_a_csharp_module ./analytics
 exit "$failed"
