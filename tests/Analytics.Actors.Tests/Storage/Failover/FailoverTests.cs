@@ -167,9 +167,10 @@ public sealed class FailoverTests : IClassFixture<PostgreSqlServer>, IAsyncLifet
         foreach (var node in nodes) await CompactAsync(node);
         await PromoteAtAsync(random.NextInt64(from, WalPosition));
 
+        string? firstLoss = null;
         foreach (var shard in shards)
         {
-            if (await shard.CommitAsync() == CheckpointOutcome.Fenced) await shard.RecoverAsync(nodes);
+            if (await shard.CommitAsync() == CheckpointOutcome.Fenced) firstLoss = await shard.RecoverAsync(nodes, firstLoss);
             for (var more = 0; more < 3; more++) (await shard.CommitAsync()).ShouldBe(CheckpointOutcome.Committed);
         }
 
@@ -183,7 +184,7 @@ public sealed class FailoverTests : IClassFixture<PostgreSqlServer>, IAsyncLifet
             var epoch = (await plain.TakeOverAsync(shard.Id, "c", default)).Epoch;
             foreach (var checkpoint in shard.Committed) await plain.CommitAsync([checkpoint with { Epoch = epoch }], default);
             var recovered = await restarted.TakeOverWholeAsync(shard.Id, "c", default);
-            recovered.Loss.ShouldBeNull();
+            recovered.Loss.ShouldBe(firstLoss);
             Print(recovered).ShouldBe(Print(await plain.TakeOverWholeAsync(shard.Id, "c", default)));
         }
     }
@@ -232,11 +233,12 @@ public sealed class FailoverTests : IClassFixture<PostgreSqlServer>, IAsyncLifet
             return recovered;
         }
 
-        public async Task RecoverAsync(PostgreSqlCheckpointStore[] nodes)
+        public async Task<string?> RecoverAsync(PostgreSqlCheckpointStore[] nodes, string? firstLoss)
         {
             var recovered = await TakeOverAsync(nodes, Array.IndexOf(nodes, owner));
-            (recovered.Loss is not null).ShouldBe(recovered.CheckpointNumber < Committed.Count);
+            (recovered.Loss != firstLoss).ShouldBe(recovered.CheckpointNumber < Committed.Count);
             Committed.RemoveAll(checkpoint => checkpoint.Number > recovered.CheckpointNumber);
+            return firstLoss ?? recovered.Loss;
         }
 
         public async Task<CheckpointOutcome> CommitAsync()
