@@ -53,7 +53,7 @@ internal sealed class DeployedFiles
         return selected.files;
     }
 
-    private static bool IsSkipped(FileSystemInfo entry) => entry.Name.StartsWith('.') || BelongsToTool(entry);
+    private static bool IsHidden(FileSystemInfo entry) => entry.Name.StartsWith('.');
 
     private static bool BelongsToTool(FileSystemInfo entry) => ToolFiles.Contains(entry.Name)
         || File.Exists(Path.Combine(entry.FullName, "pyvenv.cfg")) || Directory.Exists(Path.Combine(entry.FullName, "conda-meta"));
@@ -67,7 +67,7 @@ internal sealed class DeployedFiles
     {
         var output = Directory.GetParent(assembly)!;
         for (var folder = output; NameOf(root, folder.FullName) != "."; folder = folder.Parent!)
-            if (IsSkipped(folder)) return;
+            if (IsHidden(folder) || BelongsToTool(folder)) return;
         if (!files.ContainsKey(NameOf(root, assembly))) AddFolder(root, output);
     }
 
@@ -75,7 +75,7 @@ internal sealed class DeployedFiles
     {
         foreach (var entry in folder.EnumerateFileSystemInfos("*", Everything).Where(entry => !BelongsToTool(entry)))
         {
-            if (IsSkipped(entry)) omit?.Invoke(NameOf(root, entry.FullName));
+            if (IsHidden(entry)) omit?.Invoke(NameOf(root, entry.FullName));
             else if (entry.LinkTarget is not null)
                 throw new BadArgumentsException($"Cannot deploy {entry.FullName}, because it is a link. Replace it with a copy, or move it out of the folder.");
             else if (entry is FileInfo file) Add(NameOf(root, file.FullName), file);
