@@ -137,8 +137,17 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
     /// <summary>Counts a call whose input is complete towards the read-ahead of its cause.</summary>
     public void Ready(ModuleConfiguration module) => Cause?.ReadAhead.Add(RunningOf(module));
 
-    /// <summary>Returns true if a backlog must wait for running calls. Calls that wait for a checkpoint keep no module busy.</summary>
-    public bool IsAheadOfModules(TopicLoad load) => withheld.Count == 0 && load.ReadAhead.IsFarEnough();
+    /// <summary>Returns true if reading must wait for running calls. Calls that wait for a checkpoint keep no module busy.</summary>
+    public bool IsAheadOfModules(TopicLoad load, bool isBacklog, long nowMs) => withheld.Count == 0 && load.ReadAhead.IsFarEnough(isBacklog, nowMs);
+
+    /// <summary>Returns the number of running calls whose outcomes are about to arrive. See <see cref="RunningCalls.IsFast"/>.</summary>
+    public int CountFast(long nowMs)
+    {
+        var count = 0;
+        foreach (var calls in running.All)
+            if (calls.IsFast(nowMs)) count += calls.Count;
+        return withheld.Count == 0 ? count : 0;
+    }
 
     public bool TryFind(long triggerId, out Trigger trigger)
     {
@@ -187,7 +196,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
     public void Begin(ModuleConfiguration module, Trigger trigger, ModuleInput input, ICallOwner owner)
     {
         var call = CallOf(module, trigger, input, owner);
-        (trigger.RunningIn = RunningOf(module)).Count++;
+        (trigger.RunningIn = RunningOf(module)).Began(trigger.BeganMs);
         RunningCount++;
         HasUnsavedProgress = true;
         if (trigger.Id < firstTrusted || trigger.Crashes > 0 || (IsWriteAhead && trigger.Span is not null)) withheld.Add(call);
@@ -211,6 +220,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
         if (call.Epoch != outputs.Epoch) return null;
         // The station was paused or forgotten during the call. The outcome is discarded, but the queue can be unblocked.
         if (FindRunning(call) is not var (owner, trigger)) return releases ? Released(call, nowMs) : null;
+        trigger.RunningIn!.Returned(outcome.DurationUs, nowMs);
         Stop(trigger);
         (HasUnsavedProgress, ReturnedMs) = (true, nowMs);
         if (!releases) stuck[call] = (owner, trigger.Module);

@@ -7,16 +7,37 @@ namespace Analytics.Actors.Core.Stations;
 /// <param name="busyCount">The number of running calls at which the module counts as busy.</param>
 internal sealed class RunningCalls(string module, int busyCount) : INamed
 {
+    private const int ShortCallUs = 1_000, AveragedCalls = 256, StalledMs = 1_000;
+
+    private double averageUs;
+    private long returned, progressMs;
+
     public string Name => module;
 
     public int Count { get; set; }
 
     public int BusyCount => busyCount;
+
+    public void Began(long nowMs)
+    {
+        if (Count++ == 0) progressMs = nowMs;
+    }
+
+    /// <param name="durationUs">0 if the code has not run.</param>
+    public void Returned(long durationUs, long nowMs)
+    {
+        if (durationUs == 0) return;
+        averageUs += (durationUs - averageUs) / Math.Min(++returned, AveragedCalls);
+        progressMs = nowMs;
+    }
+
+    /// <summary>True if the module's calls are short and keep returning. Storing such a call costs about as much as running it.</summary>
+    public bool IsFast(long nowMs) => returned > 0 && averageUs < ShortCallUs && Math.Abs(nowMs - progressMs) < StalledMs;
 }
 
 /// <summary>
-/// Applies backpressure to a backlog while its modules are busy. A record that stays in Kafka costs nothing, but a pending call survives garbage
-/// collections and is written by checkpoints.
+/// Applies backpressure while the modules are busy. A record that stays in Kafka costs nothing, but a pending call survives garbage
+/// collections and is written by checkpoints. Live records wait only for fast modules, so that a slow model does not make the windows stale.
 /// </summary>
 /// <remarks>
 /// Invariant: reading pauses only while every module that the latest records have called is busy. A suspended module has no running calls, and a call that
@@ -29,6 +50,9 @@ internal sealed class ReadAhead
 
     // The modules are checked after each portion of calls. A module counts for several portions, because records of different modules may alternate.
     private const int PortionCallsMax = 32, RememberedPortions = 8;
+
+    // Short calls reach the workers and return in groups, and each group costs several thread switches.
+    private const int FastFactor = 4;
 
     private readonly List<(RunningCalls Module, long Portion)> modules = [];
     private int calls, portionCalls = PortionCallsMax;
@@ -56,10 +80,10 @@ internal sealed class ReadAhead
     }
 
     /// <summary>Returns true if reading must pause. Otherwise it starts the next portion if the current one is complete.</summary>
-    public bool IsFarEnough()
+    public bool IsFarEnough(bool isBacklog, long nowMs)
     {
         if (calls < portionCalls) return false;
-        if (AreAllBusy()) return true;
+        if (AreAllBusy(isBacklog, nowMs)) return true;
         calls = 0;
         portion++;
         for (var index = modules.Count - 1; index >= 0; index--)
@@ -67,10 +91,14 @@ internal sealed class ReadAhead
         return false;
     }
 
-    private bool AreAllBusy()
+    private bool AreAllBusy(bool isBacklog, long nowMs)
     {
         foreach (var (module, _) in modules)
-            if (module.Count / (IsBehind ? 2 : 1) < module.BusyCount) return false;
+        {
+            var isFast = module.IsFast(nowMs);
+            if (!(isBacklog || isFast) || module.Count / (IsBehind ? 2 : 1) / (isFast ? FastFactor : 1) < module.BusyCount) return false;
+        }
+
         return true;
     }
 }

@@ -50,6 +50,9 @@ internal sealed class GroupClock(int index, long offlineRealTimeMs = 0)
     /// <summary>The node's time at which the group last worked on a backlog, or 0.</summary>
     public long BacklogMs { get; private set; }
 
+    /// <summary>When the last record was applied, if it was part of a burst that the shard cannot keep up with; otherwise 0.</summary>
+    public long BurstMs { get; set; }
+
     /// <summary>The clock's time at the first record of the current backlog, or 0 if there is no backlog.</summary>
     public long BacklogFromMs { get; private set; }
 

@@ -65,6 +65,9 @@ internal sealed class SimulatedExecutor
         List<NodeEffect> effects = [];
         if (message is RunArrived read) cluster.Checkers.Read(process, this, read);
         if (message is TimePassed) turns.TurnsStart();
+        // In half of the runs, the shards take all modules for fast ones, so that live records wait for calls too.
+        if (message is CallReturned { Outcome.DurationUs: 0 } returned && World.Seed / 2 % 2 == 0)
+            message = returned with { Outcome = returned.Outcome with { DurationUs = 1 } };
         Core.Handle(message, process.ClockMs, effects);
         if (message is CommitFinished) cluster.Checkers.OnCommitFinished(process, inCommit);
         // A host may handle several messages before it settles.

@@ -24,6 +24,9 @@ internal sealed class GroupMerge
     // How often a waiting merge checks its time limits.
     private const long CheckMs = 250;
 
+    // Records belong to a burst if they are this old, and the merge has not been idle for as long.
+    private const long BurstAfterMs = 1_000;
+
     // How often a blocked merge looks for calls that wait for missing topics. It is their default delay.
     private const long IncompleteCallsMs = 2_000;
 
@@ -197,15 +200,15 @@ internal sealed class GroupMerge
         if (!input.MayTake || AwaitsReceivers) return WaitReason.Receivers;
         if (shard.IsTurnOver || shard.Fullness >= fullnessMax) return WaitReason.Capacity;
         if (Intake.IsHeld) return WaitReason.Stations;
-        var mayPause = (clock.IsLagging || input.HasBacklog) && nowMs - progressMs < ReadAhead.PauseMaxMs;
-        if (mayPause && shard.Calls.IsAheadOfModules(Load)) return WaitReason.Capacity;
-
+        var isBacklog = clock.IsLagging || input.HasBacklog;
+        if (nowMs - progressMs < ReadAhead.PauseMaxMs && shard.Calls.IsAheadOfModules(Load, isBacklog, nowMs)) return WaitReason.Capacity;
         if ((input.Time.IsUntimed ? TimeForUntimed(input, nowMs) : input.Key.TimeMs) is not { } timeMs) return WaitReason.Input;
         var overtakes = overdue is not null && inputs.Overtakes(input);
         if (input is PartitionInput) isWarm = input.IsHeadWarm;
         var step = new MergeStep(input.Key with { TimeMs = timeMs }, !overtakes && ProvesIdleness(nowMs), overtakes);
         if (!input.TryApplyHead(step, nowMs)) return WaitReason.Stations;
         if (IsOrdered) checks.Check(input.HeadSource, input.Key.TimeMs, nowMs);
+        clock.BurstMs = nowMs - Math.Max(busySinceMs, timeMs) > BurstAfterMs ? nowMs : 0;
         progressMs = nowMs;
         endMs = null;
         inputs.Update(input, nowMs);

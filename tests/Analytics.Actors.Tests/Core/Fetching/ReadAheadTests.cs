@@ -72,7 +72,7 @@ public class ReadAheadTests
         bool IsPausedAfter(RunningCalls module)
         {
             for (var call = 0; call < 1_000; call++) readAhead.Add(module);
-            return readAhead.IsFarEnough();
+            return readAhead.IsFarEnough(isBacklog: true, 0);
         }
 
         IsPausedAfter(idle).ShouldBeFalse();
@@ -84,9 +84,9 @@ public class ReadAheadTests
     {
         var (readAhead, running) = (new ReadAhead(), new RunningCalls("m", Busy) { Count = Busy });
         for (var call = 0; call < Busy; call++) readAhead.Add(running);
-        readAhead.IsFarEnough().ShouldBeTrue();
+        readAhead.IsFarEnough(isBacklog: true, 0).ShouldBeTrue();
         readAhead.IsBehind = true;
-        readAhead.IsFarEnough().ShouldBeFalse();
+        readAhead.IsFarEnough(isBacklog: true, 0).ShouldBeFalse();
     }
 
     [Fact]
