@@ -124,7 +124,7 @@ internal sealed class BatchRegister(
                 continue;
             }
 
-            batch.Open(manifest.Stations, BatchSettings(module, manifest.Topic), nowMs);
+            batch.Open(manifest.Stations, settings.BatchOf(module, manifest.Topic), nowMs);
             Opened(batch);
             if (batch.IsComplete(module.Batch)) End(batch, module, null, nowMs);
         }
@@ -139,7 +139,7 @@ internal sealed class BatchRegister(
     {
         if (!settings.Pipeline.Modules.TryGetValue(name, out var module) || Find(new BatchKey(name, pending.BatchId)) is not null) return;
         var batch = Add(pending, name);
-        batch.Open([station], BatchSettings(module, pending.Source.Topic), nowMs);
+        batch.Open([station], settings.BatchOf(module, pending.Source.Topic), nowMs);
         if (isKnown) Schedule(batch);
         else Opened(batch);
     }
@@ -240,7 +240,7 @@ internal sealed class BatchRegister(
         foreach (var batch in batches.Values.Concat(finished.Values))
         {
             if (!settings.Pipeline.Modules.TryGetValue(batch.Key.Module, out var module)) continue;
-            var waitMs = batch.HasManifest ? BatchSettings(module, batch.Opening.Source.Topic).DeadlineMs : HeldMaxMs;
+            var waitMs = batch.HasManifest ? settings.BatchOf(module, batch.Opening.Source.Topic).DeadlineMs : HeldMaxMs;
             batch.LimitTimers(waitMs, module.Batch.RetentionMs, nowMs);
             Schedule(batch);
         }
@@ -256,10 +256,6 @@ internal sealed class BatchRegister(
         dirty.Clear();
         deletedRows.Clear();
     }
-
-    // An explicit deadline, and the time at which an idle window closes, follow those of the module's dependencies.
-    private BatchConfiguration BatchSettings(ModuleConfiguration module, string topic) => module.Batch is { HasDeadline: false, Kind: BatchKind.Record }
-        ? module.Batch : settings.Pipeline.Plans.OfSource(topic).Find(module.Name)?.Batch ?? module.Batch;
 
     private bool IsHolding(int count) => held.Count >= count && held.Count(batch => isAhead(batch.Opening.Source, batch.Opening.Offset)) >= count;
 
@@ -355,7 +351,7 @@ internal sealed class BatchRegister(
         }
 
         var isNew = !batch.HasManifest;
-        batch.Extend(stations, IsClosed(batch, module), BatchSettings(module, pending.Source.Topic), nowMs);
+        batch.Extend(stations, IsClosed(batch, module), settings.BatchOf(module, pending.Source.Topic), nowMs);
         if (isNew)
         {
             clock.Open.Add(batch);

@@ -15,6 +15,8 @@ internal sealed class OutcomeRouter(ShardSettings settings, ShardOutputs outputs
     // The common fields of an outcome for a local batch. Every outcome overwrites them.
     private readonly BatchOutcome message = new() { Kept = true };
 
+    public OutcomeLinger Linger { get; } = new(settings, outputs);
+
     /// <summary>The version of the pipeline in which this shard's calls run. A shard is taken over again for each new version.</summary>
     public long PipelineVersion => settings.ConfigurationVersion;
 
@@ -47,7 +49,9 @@ internal sealed class OutcomeRouter(ShardSettings settings, ShardOutputs outputs
             module, pending, outcome, reason, attempt, isResult ? version ?? "" : "", isResult ? forecastStartMs : null, slowestMs);
         outputs.Recent.Add(new RecentOutcome(nowMs, station, module, pending.BatchId, outcome, reason, attempt, call));
         var own = new StationOutcome(station, result, call?.TookMs ?? 0);
-        if (!outputs.TryForward(common, own)) Deliver(common, own, nowMs);
+        var isQueued = outputs.TryForward(common, own);
+        Linger.OutcomeRouted(module, pending, isQueued, nowMs);
+        if (!isQueued) Deliver(common, own, nowMs);
     }
 
     private void Deliver(in CommonOutcome common, in StationOutcome own, long nowMs)

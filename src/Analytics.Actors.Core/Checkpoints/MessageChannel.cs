@@ -30,6 +30,9 @@ internal static class MessageChannel
     /// <summary>Returns true if the destination is a shard and not a topic.</summary>
     public static bool Is(TopicPartition destination) => destination.Topic.Contains('/', StringComparison.Ordinal);
 
+    /// <summary>Returns true for the channel of the batches of a source partition.</summary>
+    public static bool IsOfBatches(string channel) => channel.StartsWith(Batches, StringComparison.Ordinal) && channel.IndexOf('/', Batches.Length) > 0;
+
     /// <summary>Returns the source partition of a channel, or null if it has none. A channel without a source partition has priority.</summary>
     public static TopicPartition? SourceOf(string channel) =>
         channel.Split('/') is [_, var topic, var partition] ? new TopicPartition(topic, int.Parse(partition, CultureInfo.InvariantCulture)) : null;

@@ -7,7 +7,8 @@ namespace Analytics.Actors.Core.Checkpoints;
 /// Sends outbox entries to other shards with at-least-once delivery. Each channel is sent in order, and entries are resent until the
 /// receiver has committed their effects. The transport may lose, delay, duplicate or reorder messages.
 /// </summary>
-internal sealed class MessageSender
+/// <param name="lingerMs">How long a receiver may delay an acknowledgement that this sender does not need yet.</param>
+internal sealed class MessageSender(long lingerMs = 0)
 {
     // Limit of in-flight bytes per channel. A single larger entry is sent alone.
     private const int InFlightBytesMax = 256 * 1024;
@@ -24,6 +25,9 @@ internal sealed class MessageSender
 
     /// <summary>When the next resend is due, in ms; null if nothing is in flight.</summary>
     public long? DueMs { get; private set; }
+
+    /// <summary>A channel of batches needs no prompt acknowledgement while it has at most this many bytes in flight.</summary>
+    public long LingerBytesMax { get; set; }
 
     /// <summary>Appends a committed entry to its channel.</summary>
     public void Add(OutboxEntry entry)
@@ -100,24 +104,26 @@ internal sealed class MessageSender
     private void Take(OutboundChannel channel, long nowMs, List<(ShardId To, MessageEntry Message)> messages)
     {
         var afterAcknowledged = acknowledged.GetValueOrDefault(channel.Name, -1) + 1;
-        var bytes = 0L;
+        var (bytes, lingerBytes) = (0L, MessageChannel.IsOfBatches(channel.Name.Topic) ? LingerBytesMax : 0);
         for (var index = 0; index < channel.InFlight; index++) bytes += channel.Waiting[index].Value.Length;
         for (; channel.InFlight < channel.Waiting.Count; channel.InFlight++)
         {
             var entry = channel.Waiting[channel.InFlight];
+            // A channel stops only after an entry that has asked for a prompt acknowledgement.
+            if (bytes > lingerBytes && bytes + entry.Value.Length > InFlightBytesMax) break;
             bytes += entry.Value.Length;
-            if (channel.InFlight > 0 && bytes > InFlightBytesMax) break;
             messages.Add((new ShardId(channel.Name.Partition), new MessageEntry
             {
                 Channel = channel.Name.Topic,
                 Sequence = entry.Sequence,
                 After = channel.InFlight > 0 ? channel.Waiting[channel.InFlight - 1].Sequence + 1 : afterAcknowledged,
                 Value = UnsafeByteOperations.UnsafeWrap(entry.Value),
+                AckMayLinger = bytes <= lingerBytes,
             }));
         }
 
         // The timer belongs to the oldest entry, so later entries do not postpone its resend.
-        if (channel.InFlight > 0) channel.RepeatMs ??= nowMs + channel.PauseMs;
+        if (channel.InFlight > 0) channel.RepeatMs ??= nowMs + Math.Min(channel.PauseMs + (lingerBytes > 0 ? lingerMs : 0), ResendMaxMs);
     }
 
     // A due time that is too far ahead means that the clock was set back.

@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+using Analytics.Actors.Core.Batches;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Times;
@@ -5,59 +7,23 @@ using Analytics.Actors.Core.Times;
 namespace Analytics.Actors.Core.Nodes;
 
 /// <summary>
-/// Schedules a node's group commits. One commit is in progress at a time. An urgent shard starts a commit after a short pause, and any other
-/// change starts one after the checkpoint interval. While records keep arriving, a shard that <see cref="Shard.MayDefer"/> joins no commit
-/// until its deferral ends. While the executor processes only a backlog, the pause is long enough for commits to take a small share of its time.
+/// Schedules an executor's group commits. One commit is in progress at a time. A commit starts when somebody waits for it (<see cref="Shard.AwaitedMs"/>)
+/// and the <see cref="CommitPause"/> has ended. Any other change starts one after the checkpoint interval. While records keep arriving, a shard that
+/// <see cref="Shard.MayDefer"/> joins no commit until its deferral ends.
 /// </summary>
 /// <param name="drawPauseMs">Returns the delay before a retry.</param>
 internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, ShardSlot> slots, Func<int> drawPauseMs)
 {
-    // A commit with this many bytes of station and window state is followed by a longer pause, even if results are waiting. Otherwise a
-    // busy node would spend its time rewriting the same rows. The pause is shorter when outputs make up more of the commit.
-    private const int LargeCommitBytes = 256 * 1024;
-
-    // The overhead of a row or an output in addition to its payload.
-    private const int RowBytes = 200;
-
-    // The pause after a large commit is this multiple of its duration, up to the limit below. It is never shorter than the ordinary
-    // multiple.
-    private const int PausePerLargeCommit = 8;
-    private const long PauseMaxMs = 100;
-
-    // The pause in a backlog is this multiple of the last commit's duration, up to the checkpoint interval.
-    private const int PausePerBacklogCommit = 16;
-
-    // Results accumulate for this multiple of the last commit's duration, plus 1 ms per this many output partitions. Each partition costs a
-    // broker request.
-    private const int PausePerCommit = 2, PartitionsPerMs = 4;
-
-    // The number of outputs sampled to estimate how many partitions a commit writes to.
-    private const int OutputsSampled = 200;
-
-    // With more pending calls, outcomes are still arriving, and a commit would soon be followed by another.
-    private const int DrainedCallsMax = 64;
-
     // All deferrals end after this many checkpoint intervals without records, because a longer wait would gather nothing.
     private const int QuietIntervals = 2;
 
-    private readonly HashSet<TopicPartition> sampledPartitions = [];
+    private readonly CommitPause pause = new(settings, slots);
+    private readonly List<OutcomeLinger> lingers = [];
     private IReadOnlyList<ShardCheckpoint>? inFlight;
 
     // Why the last commit failed. Each reason is logged once, because the store may be unavailable for hours.
     private string? loggedFailure;
     private long lastMs, recordsMs;
-
-    // The minimum pause after the last commit while results are waiting, in ms.
-    private long pauseMs = settings.UrgentIntervalMs;
-
-    // The end of the pause after the last large commit. Commits that only drain results may start earlier, but they do not shorten this
-    // pause.
-    private long largePauseEndMs = long.MinValue;
-
-    private long backlogPauseMs;
-
-    // False after a commit that was expected to only drain results has turned out to be large.
-    private bool mayDrain;
 
     /// <summary>When the failed commit is retried, in ms.</summary>
     public long? RetryMs { get; private set; }
@@ -68,18 +34,17 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
         get
         {
             if (inFlight is not null) return null;
-            var hasUrgent = false;
-            long? otherMs = null;
+            long? awaitedMs = null, changedMs = null;
             for (var index = 0; index < slots.Count; index++)
             {
                 if (slots.GetValueAtIndex(index) is not { IsDirty: true, Shard: not null } slot) continue;
-                hasUrgent |= slot.IsUrgent;
-                if (!slot.IsUrgent) otherMs = DueTimes.Earlier(otherMs, slot.MayDefer ? DeferralEndMs(slot) : lastMs);
+                awaitedMs = DueTimes.Earlier(awaitedMs, slot.AwaitedMs);
+                changedMs = DueTimes.Earlier(changedMs, slot.MayDefer ? DeferralEndMs(slot) : lastMs);
             }
 
-            long? urgentMs = !hasUrgent ? null : IsDraining() ? lastMs : Math.Max(lastMs + pauseMs, largePauseEndMs);
-            if (hasUrgent) urgentMs = Math.Max(urgentMs!.Value, BacklogPauseEndMs());
-            return DueTimes.Earlier(urgentMs, otherMs is { } readyMs ? Math.Max(readyMs, lastMs + settings.CheckpointIntervalMs) : null);
+            return DueTimes.Earlier(
+                awaitedMs is { } neededMs ? Math.Max(neededMs, pause.EndMs(lastMs)) : null,
+                changedMs is { } readyMs ? Math.Max(readyMs, lastMs + settings.CheckpointIntervalMs) : null);
         }
     }
 
@@ -91,7 +56,15 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
         lastMs -= ms;
         recordsMs -= ms;
         RetryMs -= ms;
-        if (largePauseEndMs > long.MinValue) largePauseEndMs -= ms;
+    }
+
+    /// <inheritdoc cref="OutcomeLinger.Settle"/>
+    public void SettleOutcomes()
+    {
+        for (var index = 0; index < slots.Count; index++)
+            if (slots.GetValueAtIndex(index).Shard is { } shard) lingers.Add(shard.Linger);
+        foreach (var linger in lingers) linger.Settle(CollectionsMarshal.AsSpan(lingers));
+        lingers.Clear();
     }
 
     /// <summary>Starts a commit if one is due.</summary>
@@ -151,16 +124,7 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
         if (inFlight is not { } checkpoints) return [];
         if (loggedFailure is not null) effects.Add(new Warn("The store is accepting checkpoints again."));
         loggedFailure = null;
-        var tookMs = nowMs - lastMs;
-        backlogPauseMs = Math.Min(PausePerBacklogCommit * tookMs, settings.CheckpointIntervalMs);
-        var costMs = (PausePerCommit * tookMs) + (PartitionsOf(checkpoints) / PartitionsPerMs);
-        pauseMs = Math.Min(settings.UrgentIntervalMs, Math.Max(settings.UrgentIntervalMinMs, costMs));
-        if (Math.Min(PauseAfter(checkpoints, tookMs), settings.CheckpointIntervalMs) is > 0 and var largePauseMs)
-        {
-            mayDrain = lastMs >= largePauseEndMs;
-            largePauseEndMs = nowMs + largePauseMs;
-        }
-
+        pause.Committed(checkpoints, nowMs - lastMs);
         lastMs = nowMs;
         List<(ShardSlot Slot, long Number, CheckpointOutcome Outcome)> running = new(checkpoints.Count);
         foreach (var (checkpoint, outcome) in TakeInFlight().Zip(outcomes))
@@ -189,20 +153,6 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
     private long DeferralEndMs(ShardSlot slot) =>
         Math.Min(slot.DeferredSinceMs + settings.DeferralMaxMs, recordsMs + (QuietIntervals * settings.CheckpointIntervalMs));
 
-    // The pause ends early if the backlog has ended or stalls, because the shards may be waiting for this commit.
-    private long BacklogPauseEndMs()
-    {
-        var workedMs = long.MinValue;
-        for (var index = 0; index < slots.Count; index++)
-        {
-            var slot = slots.GetValueAtIndex(index);
-            if (slot.NeedsPromptCommit || RecordAge.IsLive(slot.LastLiveMs, lastMs)) return long.MinValue;
-            workedMs = Math.Max(workedMs, slot.LastBacklogMs);
-        }
-
-        return Math.Min(lastMs + backlogPauseMs, workedMs + settings.UrgentIntervalMs);
-    }
-
     private IReadOnlyList<ShardCheckpoint> TakeInFlight()
     {
         var taken = inFlight!;
@@ -212,51 +162,4 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
 
     private ShardSlot? SlotOf(ShardCheckpoint checkpoint) =>
         slots.TryGetValue(checkpoint.Shard, out var slot) && slot.Shard?.Epoch == checkpoint.Epoch ? slot : null;
-
-    // True if no record has followed a large commit and its calls have finished. The next commit then only moves results towards their
-    // uploads. It rewrites none of the large commit's windows, and a pause would gather nothing.
-    private bool IsDraining()
-    {
-        if (!mayDrain || lastMs >= largePauseEndMs) return false;
-        var pending = 0;
-        for (var index = 0; index < slots.Count; index++)
-        {
-            if (slots.GetValueAtIndex(index) is not { Shard: { } shard } slot) continue;
-            var isDeferred = slot.MayDefer && DeferralEndMs(slot) > lastMs;
-            if ((shard.HasUnsavedRecords && !isDeferred) || (pending += shard.Calls.PendingCount) > DrainedCallsMax) return false;
-        }
-
-        return true;
-    }
-
-    private int PartitionsOf(IReadOnlyList<ShardCheckpoint> checkpoints)
-    {
-        sampledPartitions.Clear();
-        for (int shard = 0, sampled = 0; shard < checkpoints.Count; shard++)
-        {
-            var added = checkpoints[shard].OutboxAdded;
-            for (var index = 0; index < added.Count && sampled < OutputsSampled; index++, sampled++)
-                if (!MessageChannel.Is(added[index].Destination)) sampledPartitions.Add(added[index].Destination);
-        }
-
-        return sampledPartitions.Count;
-    }
-
-    private static long PauseAfter(IReadOnlyList<ShardCheckpoint> checkpoints, long tookMs)
-    {
-        long stateBytes = 0, outputBytes = 0;
-        foreach (var checkpoint in checkpoints)
-        {
-            var added = checkpoint.OutboxAdded;
-            var entities = checkpoint.Entities;
-            for (var index = 0; index < added.Count; index++) outputBytes += RowBytes + added[index].Value.Length;
-            for (var index = 0; index < entities.Count; index++)
-                if (entities[index].Kind is EntityKind.Window or EntityKind.Station)
-                    stateBytes += RowBytes + (entities[index].State?.Length ?? 0);
-        }
-
-        if (stateBytes < LargeCommitBytes) return 0;
-        var stateMs = (double)tookMs * stateBytes / (stateBytes + outputBytes);
-        return (long)Math.Max(PausePerCommit * stateMs, Math.Min(PausePerLargeCommit * stateMs, PauseMaxMs));
-    }
 }

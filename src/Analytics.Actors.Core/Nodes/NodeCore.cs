@@ -113,6 +113,14 @@ internal sealed class NodeCore
     /// <summary>Every shard that the node manages, with its phase.</summary>
     public IEnumerable<(ShardId Shard, ShardPhase Phase)> Phases => slots.Select(pair => (pair.Key, pair.Value.Phase));
 
+    /// <inheritdoc cref="Stations.CallRegister.CountFast"/>
+    public int CountFastCalls(long nowMs)
+    {
+        var count = 0;
+        for (var index = 0; index < slots.Count; index++) count += slots.GetValueAtIndex(index).Shard?.Calls.CountFast(nowMs) ?? 0;
+        return count;
+    }
+
     public Shard? Find(ShardId shard) => slots.TryGetValue(shard, out var slot) ? slot.Shard : null;
 
     /// <inheritdoc cref="ShardReader.HasWaitingRuns"/>
@@ -521,6 +529,7 @@ internal sealed class NodeCore
         reading.Clear();
         entered = null;
         isAnyTouched |= isolation.Settle(nowMs, effects);
+        commits.SettleOutcomes();
         if (isAnyTouched)
         {
             for (var index = 0; index < slots.Count; index++) SettleSlot(slots.GetValueAtIndex(index), nowMs, effects);

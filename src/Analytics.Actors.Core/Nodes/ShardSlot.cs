@@ -45,7 +45,8 @@ internal sealed class ShardSlot(ShardId id)
     /// <summary>The time of the slot's next timer, in ms. <see cref="Refresh"/> updates this value and the flags below.</summary>
     public long? WakeMs { get; private set; }
     public bool IsDirty { get; private set; }
-    public bool IsUrgent { get; private set; }
+    /// <inheritdoc cref="Shard.AwaitedMs"/>
+    public long? AwaitedMs { get; private set; }
     public bool MayDefer { get; private set; }
 
     /// <inheritdoc cref="Shard.NeedsPromptCommit"/>
@@ -67,14 +68,14 @@ internal sealed class ShardSlot(ShardId id)
     {
         WakeMs = Phase is ShardPhase.Waiting or ShardPhase.Releasing ? DueMs : null;
         if (Phase == ShardPhase.Running && Shard is { } running) WakeMs = DueTimes.Earlier(DueTimes.Earlier(WakeMs, running.NextDueMs), LoadRetryMs);
-        (IsDirty, IsUrgent) = Shard is { } shard ? (shard.IsDirty || shard.HasAcknowledged, shard.IsUrgent) : (false, false);
-        MayDefer = IsDirty && !IsUrgent && Shard is { HasAcknowledged: false, MayDefer: true };
-        NeedsPromptCommit = Phase == ShardPhase.Releasing || (IsUrgent && Shard!.NeedsPromptCommit);
+        (IsDirty, AwaitedMs) = Shard is { } shard ? (shard.IsDirty || shard.HasAcknowledged, shard.AwaitedMs) : (false, null);
+        MayDefer = IsDirty && AwaitedMs is null && Shard is { HasAcknowledged: false, MayDefer: true };
+        NeedsPromptCommit = Phase == ShardPhase.Releasing || (AwaitedMs is not null && Shard!.NeedsPromptCommit);
         LastBacklogMs = LastLiveMs = 0;
         foreach (var clock in Shard?.Outputs.Clocks.All ?? [])
         {
-            LastBacklogMs = Math.Max(LastBacklogMs, clock.BacklogMs);
-            if (!clock.IsLagging) LastLiveMs = Math.Max(LastLiveMs, clock.StoredMs);
+            LastBacklogMs = Math.Max(LastBacklogMs, Math.Max(clock.BacklogMs, clock.BurstMs));
+            if (clock is { IsLagging: false, BurstMs: 0 }) LastLiveMs = Math.Max(LastLiveMs, clock.StoredMs);
         }
     }
 }

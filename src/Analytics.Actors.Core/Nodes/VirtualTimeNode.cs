@@ -52,7 +52,7 @@ internal abstract class VirtualTimeNode
         settings = new ShardSettings
         {
             Pipeline = pipeline, Group = "trace", ShardCount = shards, StoreId = StoreId, DetailedEvents = true,
-            DivertsViewItems = divertsViewItems, OfflineRealTimeMs = realTimeMs,
+            DivertsViewItems = divertsViewItems, OfflineRealTimeMs = realTimeMs, LingerMs = 0,
         }.WithoutStore();
         // Outputs are committed at once, so that effects appear together with their cause.
         core = new NodeCore(

@@ -5,6 +5,7 @@ using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Core.Times;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Outputs;
@@ -42,8 +43,14 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
 
     public MergedChannels Channels => field ??= new MergedChannels(settings.Pipeline, Clocks.Groups);
 
-    /// <summary>True if outputs wait to be sent, which makes the next checkpoint urgent.</summary>
-    public bool IsWaiting => !outcomes.IsEmpty || manifests.Count > 0 || forwarded.Count > 0 || Outbox.IsWaiting;
+    /// <summary>True if outputs or messages wait for the next checkpoint.</summary>
+    public bool IsWaiting => !outcomes.IsEmpty || IsUrgent;
+
+    /// <summary>Like <see cref="IsWaiting"/>, but without the outcomes, whose time is <see cref="CommitDueMs"/>.</summary>
+    public bool IsUrgent => manifests.Count > 0 || forwarded.Count > 0 || Outbox.IsWaiting;
+
+    /// <summary>The earliest time that was passed to <see cref="CommitBy"/> since the last checkpoint.</summary>
+    public long? CommitDueMs { get; private set; }
 
     /// <summary>The size of the messages for other shards that are not in the outbox yet, in bytes.</summary>
     public long ForwardedBytes { get; private set; }
@@ -56,6 +63,9 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
 
     public ShardId Shard => shard;
     public Epoch Epoch => epoch;
+
+    /// <summary>Requests a checkpoint for something that is needed from this time on.</summary>
+    public void CommitBy(long dueMs) => CommitDueMs = DueTimes.Earlier(CommitDueMs, dueMs);
 
     public void Raise(ShardEvent shardEvent) => Events.Add(shardEvent);
 
@@ -219,6 +229,7 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
         Pack(manifests, nowMs, announced => new BatchEnvelope { Manifests = { announced } });
         if (!outcomes.IsEmpty) PackOutcomes(nowMs);
         ForwardedBytes = 0;
+        CommitDueMs = null;
     }
 
     // The store holds all bytes of a handler's dead letter. Its record holds them only if the topic accepts a record of that size.

@@ -75,6 +75,9 @@ internal sealed record ShardSettings
     /// <summary>For this many checkpoints after a crash, each call attempt is persisted before it starts. At least 1.</summary>
     public int WriteAheadCheckpoints { get; init; } = 500;
 
+    /// <summary>How long an outcome or its acknowledgement waits for a commit while no batch and no sender needs it. Nodes must agree on it.</summary>
+    public long LingerMs { get; init; } = 1_000;
+
     /// <summary>The outbox size in bytes at which a shard applies backpressure.</summary>
     public long OutboxBytesMax { get; init; } = 16 * 1024 * 1024;
 
@@ -173,6 +176,13 @@ internal sealed record ShardSettings
     /// <summary>Returns how far a timestamp of the topic may be ahead of the clock, in milliseconds.</summary>
     public long AheadMaxMsOf(string topic) =>
         Pipeline.FindKafkaTopic(topic)?.AheadMaxMs ?? TimestampAheadMaxMs;
+
+    /// <summary>
+    /// Returns the settings of a module's batches for a source topic. An explicit deadline, and the time at which an idle window closes, follow those of
+    /// the module's dependencies.
+    /// </summary>
+    public BatchConfiguration BatchOf(ModuleConfiguration module, string topic) => module.Batch is { HasDeadline: false, Kind: BatchKind.Record }
+        ? module.Batch : Pipeline.Plans.OfSource(topic).Find(module.Name)?.Batch ?? module.Batch;
 
     public bool IsKeyed(string topic) => Pipeline.FindKafkaTopic(topic) is { Keyed: true };
 

@@ -18,7 +18,7 @@ internal sealed class MessageReceiver(ShardId shard, DedupOffsets offsets, Topic
     public long ReshardSequence { get; set; }
 
     /// <summary>True if a sender waits for an acknowledgement, which requires a checkpoint.</summary>
-    public bool IsAwaited => applied.Count > 0;
+    public bool IsAwaited { get; private set; }
 
     public InboundChannel ChannelOf(int from, string name)
     {
@@ -39,8 +39,9 @@ internal sealed class MessageReceiver(ShardId shard, DedupOffsets offsets, Topic
     }
 
     /// <summary>Records that an entry has been applied.</summary>
-    public void Applied(InboundChannel channel, long sequence)
+    public void Applied(InboundChannel channel, long sequence, bool isAwaited = true)
     {
+        IsAwaited |= isAwaited;
         channel.Applied.Advance(new EventOffset(sequence, 0, 0));
         applied.Add(channel);
     }
@@ -50,6 +51,7 @@ internal sealed class MessageReceiver(ShardId shard, DedupOffsets offsets, Topic
         committing.Clear();
         foreach (var channel in applied) committing.Add((channel, channel.Applied.Highest.Offset));
         applied.Clear();
+        IsAwaited = false;
     }
 
     public void CheckpointCommitted()

@@ -91,6 +91,7 @@ internal sealed class Shard
 
         var outcomes = new OutcomeRouter(settings, Outputs, Batches);
 
+        Linger = outcomes.Linger;
         var pipeline = settings.Pipeline;
         var windowContexts = new WindowContexts(
             pipeline.TimeZone, settings.TimestampAheadMaxMs, topic => pipeline.Plans.Of(topic.Name), pipeline.Spans, Outputs.Clocks);
@@ -129,6 +130,8 @@ internal sealed class Shard
     public ShardOutputs Outputs { get; }
     public DedupOffsets DedupOffsets { get; } = new();
     public BatchRegister Batches { get; }
+    public OutcomeLinger Linger { get; }
+
     public RefusedOutputs Refusals { get; }
     public BatchHandlers Handlers { get; }
     public ShardSuspensions Suspensions { get; }
@@ -251,7 +254,7 @@ internal sealed class Shard
 
     /// <summary>True if the shard has changes for a checkpoint.</summary>
     public bool IsDirty => !IsOutdated
-        && (IsUrgent || cursors.IsDirty || cursors.HasOldSkips || stations.IsDirty || Batches.IsDirty || Handlers.IsDirty || globals.IsDirty
+        && (AwaitedMs is not null || cursors.IsDirty || cursors.HasOldSkips || stations.IsDirty || Batches.IsDirty || Handlers.IsDirty || globals.IsDirty
             || Outputs.DeadLetters.IsDirty || Suspensions.IsDirty);
 
     /// <summary>
@@ -259,7 +262,7 @@ internal sealed class Shard
     /// repeating a call, and no reader of the store needs them. Changed stations cannot be passivated, so they must not fill the cache.
     /// </summary>
     public bool MayDefer =>
-        MayDeferPositions && stations.ChangedCount < Math.Min(DeferredMax, settings.StationsMax) && !IsUrgent && !Calls.HasUnsavedProgress
+        MayDeferPositions && stations.ChangedCount < Math.Min(DeferredMax, settings.StationsMax) && AwaitedMs is null && !Calls.HasUnsavedProgress
         && !stations.HasChangedTimelines && !Batches.IsDirty && !Handlers.IsDirty && !Outputs.DeadLetters.IsDirty && !Suspensions.IsDirty;
 
     /// <summary>
@@ -271,8 +274,12 @@ internal sealed class Shard
     /// <summary>True if the shard has consumed records since its last checkpoint.</summary>
     public bool HasUnsavedRecords => cursors.IsDirty;
 
-    /// <summary>True if results, calls, another shard or an operator are waiting for the next checkpoint.</summary>
-    public bool IsUrgent => Outputs.IsWaiting || Outputs.DeadLetters.CallBytes > 0 || receiver.IsAwaited || NeedsPromptCommit;
+    /// <summary>
+    /// The time from which results, calls, another shard or an operator wait for the next checkpoint; 0 if they already do, and null if nobody will.
+    /// </summary>
+    public long? AwaitedMs =>
+        Outputs.IsUrgent || receiver.IsAwaited || NeedsPromptCommit || backlog.UnsavedShare >= DeferringFullnessMax
+        || (Outputs.CommitDueMs is not null && (Calls.IsClosed || Calls.IsHolding)) ? 0 : Outputs.CommitDueMs;
 
     /// <summary>True if calls, a producer or an operator cannot continue before the next checkpoint.</summary>
     public bool NeedsPromptCommit => Outputs.Claim.IsUnsaved || Calls.IsWaiting || Handlers.IsUrgent || Commands.IsUnsaved || Outputs.DeadLetters.IsAwaited;
@@ -419,6 +426,7 @@ internal sealed class Shard
         stations.ClockSetBack(byMs, nowMs);
         Suspensions.ClockSetBack(byMs);
         exchange.ClockSetBack();
+        if (Outputs.CommitDueMs is { } dueMs) Outputs.CommitBy(dueMs - byMs);
         Batches.LimitTimers(nowMs);
         Handlers.LimitTimers(nowMs);
     }

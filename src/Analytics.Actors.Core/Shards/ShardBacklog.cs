@@ -56,6 +56,9 @@ internal sealed class ShardBacklog(
     /// <summary>Like <see cref="IsNearLimit"/>, but without the open batches.</summary>
     public bool IsWorkNearLimit => Capacity(WorkShare, WorkShare) <= NearlyNothing;
 
+    /// <summary>The utilization of the outbox by the messages and failed calls that the next checkpoint takes.</summary>
+    public double UnsavedShare => (outputs.ForwardedBytes + outputs.DeadLetters.CallBytes) / (double)settings.OutboxBytesMax;
+
     // Open batches may wait for forwarded events, so only this share limits those events.
     private double WorkShare => Math.Max(CallShare(calls.PendingCount + stationEvents, calls.InputBytes), BufferShare);
 

@@ -24,7 +24,7 @@ internal sealed class ShardMessages(
 
     private readonly Outbox outbox = outputs.Outbox;
     private readonly int shard = outputs.Shard.Value;
-    private readonly MessageSender sender = new();
+    private readonly MessageSender sender = new(settings.LingerMs);
     private readonly List<(ShardId To, MessageEntry Entry)> entries = [];
     private readonly List<(ShardId To, MessageAck Ack)> acks = [];
 
@@ -72,6 +72,8 @@ internal sealed class ShardMessages(
     public void Take(long nowMs, List<NodeEffect> effects)
     {
         outbox.TakeMessages(sender);
+        // A source partition has one channel to each shard, and together they must stay well below its limit.
+        sender.LingerBytesMax = Math.Min(MessageBytes, outbox.BytesOfSourceMax / (2 * settings.ShardCount));
         sender.Take(nowMs, entries);
         receiver.TakeAcks(acks);
         var asks = !calls.IsClosed
@@ -161,6 +163,7 @@ internal sealed class ShardMessages(
         }
 
         channel.Next = entry.Sequence + 1;
-        receiver.Applied(channel, entry.Sequence);
+        receiver.Applied(channel, entry.Sequence, isAwaited: !entry.AckMayLinger);
+        outputs.CommitBy(nowMs + settings.LingerMs);
     }
 }

@@ -194,6 +194,7 @@ internal static class StationRows
             station.CoreIsDirty |= AttemptPolicy.Restore(station.Context.Calls, trigger, saved.Attempts, saved.Failures, saved.Crashes);
             foreach (var id in saved.Awaits) trigger.Awaits.Add(id);
             foreach (var batch in saved.Batches) trigger.AddBatch(BatchStateMessage.FromMessage(batch));
+            foreach (var batch in trigger.Batches) station.Context.Outcomes.Linger.CallAdded(saved.Module, batch, batch.RecordMs);
             station.Context.Calls.Add(trigger, station);
             var queue = station.Calls.Of(saved.Module);
             var topics = saved.Topics.Select(topic => LoadCaptured(station, topic, saved.CapturedMs)).ToArray();

@@ -61,9 +61,13 @@ internal static class CallOutcomes
         CompletedCall? call = trigger is { Attempts: > 0, Captured: { } input }
             ? new CompletedCall(trigger.BeganMs, tookUs, input.Without) : null;
         foreach (var pending in trigger.Batches)
+        {
+            outcomes.Linger.CallEnded(trigger.Module, pending, nowMs);
             outcomes.Route(
                 station.Id, trigger.Module, pending, outcome, result, reason, trigger.Attempts, nowMs, call, version, forecastStartMs,
                 trigger.Times?.SlowestMs ?? 0);
+        }
+
         if (trigger.Batches.Count == 0)
             outputs.Recent.Add(new RecentOutcome(nowMs, station.Id, trigger.Module, "", outcome, reason, trigger.Attempts, call));
     }

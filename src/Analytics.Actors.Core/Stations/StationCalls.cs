@@ -405,7 +405,12 @@ internal struct StationCalls
         }
 
         foreach (ref readonly var entry in pending)
-            if (entry.Module == module.Name) trigger.AddBatch(entry.Batch);
+        {
+            if (entry.Module != module.Name) continue;
+            trigger.AddBatch(entry.Batch);
+            context.Outcomes.Linger.CallAdded(module.Name, entry.Batch, nowMs);
+        }
+
         trigger.AddTrace(traceParent);
         trigger.IsRequested |= step.IsDirect;
         trigger.Pinned = pinned;

@@ -7,7 +7,7 @@ namespace Analytics.Actors.Simulation;
 /// <summary>Checks the invariant <c>whole-batches</c> with the <see cref="ModelWorkload"/>. A batch that stays open keeps the cluster from becoming idle.</summary>
 internal static class ModelSimulator
 {
-    private const int CalmEvery = 5, WorkLimitMs = 3_600_000;
+    private const int CalmEvery = 5, WorkLimitMs = 3_600_000, SmallOutboxBytes = 100_000, PromptMs = 500;
 
     public static SimulationResult Run(int seed, PlantedBug bug, int? nodes, bool keepsHistory)
     {
@@ -24,6 +24,7 @@ internal static class ModelSimulator
         };
         return Simulator.Judge(seed, cluster, () =>
         {
+            if (isCalm && scenario.OutboxBytesMax > SmallOutboxBytes) CheckPromptEnds(cluster);
             cluster.Start();
             new Disturbances(cluster).Start(ModelWorkload.DurationMs);
             workload.Plan(cluster);
@@ -35,6 +36,18 @@ internal static class ModelSimulator
             foreach (var module in (string[])[ModelWorkload.Model, ModelWorkload.Dependent]) Verify(cluster, workload, module, isCalm);
             return true;
         });
+    }
+
+    // A small outbox makes shards refuse outcomes, which then wait for a resend.
+    private static void CheckPromptEnds(Cluster cluster)
+    {
+        var workedMs = 0L;
+        cluster.Checkers.Raised += happened =>
+        {
+            if (happened is CallEnded { Module: ModelWorkload.Model } or BatchOpened) workedMs = cluster.World.NowMs;
+            if (happened is BatchCompleted { Module: ModelWorkload.Model } batch && cluster.World.NowMs - workedMs is > PromptMs and var lateMs)
+                cluster.Checkers.Report(new Finding($"batch {batch.BatchId} has ended {lateMs} ms after its last call", batch.BatchId));
+        };
     }
 
     private static void Verify(Cluster cluster, ModelWorkload workload, string module, bool isCalm)

@@ -27,6 +27,16 @@ internal static class BatchBugs
         {
             OnMessage = (_, message) => message is CallRunning ? [] : [message],
         },
+        () => new("last-outcome-lingers", "timely-results: an executor commits its outcomes when it has no more calls for their batch")
+        {
+            FavorScenario = scenario => scenario with { CheckpointIntervalMs = 1_000 },
+            OnEffect = (process, effect) =>
+            {
+                if (effect is BeginCall { Call.Id: var id } && process.Executors.Find(id.Shard) is { } shard && shard.Calls.TryFind(id.Trigger, out var call))
+                    foreach (var batch in call.Batches) shard.Linger.CallAdded(call.Module, batch, process.ClockMs);
+                return [effect];
+            },
+        },
     ];
 
     /// <summary>Creates a bug that changes the statuses that a shard sends to the batches of other shards.</summary>

@@ -48,7 +48,7 @@ internal sealed class ProgressReporter(Shard shard, TopicGroup devices, GroupMer
         }
 
         current = (shard.CheckpointNumber + 1, new Snapshot(merge.Position, merge.AppliedUntilMs, merge.HasOldRecords(nowMs)));
-        if (!shard.IsCommitting && !shard.Outputs.IsWaiting) committed = current.Snapshot;
+        if (!shard.IsCommitting && !shard.Outputs.IsUrgent) committed = current.Snapshot;
         if (!merge.IsBehind(nowMs) || Math.Abs(nowMs - announcedMs) < AnnounceEveryMs) return;
         announcedMs = nowMs;
         for (var to = 0; to < shard.Settings.ShardCount; to++) Send(to, new ProgressReport { Channel = Channel, HasBacklog = true });

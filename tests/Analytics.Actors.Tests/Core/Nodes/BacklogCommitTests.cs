@@ -1,69 +1,52 @@
-using System.Text;
-using Analytics.Actors.Core;
-using Analytics.Actors.Core.Nodes;
-using Analytics.Actors.Core.Progress;
-using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Routing;
-using Analytics.Actors.Core.Shards;
-using Analytics.Actors.Tests.Core.Pipeline;
+using static Analytics.Actors.Tests.Core.Nodes.TimedExecutors;
 using static Analytics.Actors.Tests.Core.SmallPipelines;
 
 namespace Analytics.Actors.Tests.Core.Nodes;
 
-/// <summary>Tests how often an executor commits while a record and its result arrive in every millisecond.</summary>
+/// <summary>Tests how often an executor commits while a result arrives in every millisecond.</summary>
 public class BacklogCommitTests
 {
-    private const long StartMs = CoreNode.StartMs, EndMs = StartMs + 2_000, TookMs = 10, UrgentMs = 10;
-
-    private static readonly TopicPartition Partition = new(Meters, 0);
+    private const long EndMs = 2_000;
 
     [Theory]
     [InlineData(0, 90, 110)]
     [InlineData(3_600_000, 11, 16)]
     public void A_backlog_is_committed_less_often_than_live_records_and_its_last_results_promptly(long ageMs, int commitsMin, int commitsMax)
     {
-        var commits = CommitTimes(ageMs);
+        var node = new TimedExecutors(OneModule("\"batch\": \"none\""), shards: 1);
+        for (var atMs = 0; atMs < EndMs; atMs++) node.Produce(atMs, stations: 1, ageMs: ageMs);
+        node.Run(EndMs + 1_000, logEnd: 1_000_000);
 
-        commits.Count.ShouldBeInRange(commitsMin, commitsMax);
-        commits.First(timeMs => timeMs >= EndMs - 1).ShouldBeLessThanOrEqualTo(EndMs + TookMs + UrgentMs);
+        node.Commits.Count.ShouldBeInRange(commitsMin, commitsMax);
+        node.Commits.First(timeMs => timeMs >= EndMs - 1).ShouldBeLessThanOrEqualTo(EndMs + CommitMs + PauseMs);
     }
 
-    private static List<long> CommitTimes(long ageMs)
+    [Fact]
+    public void A_live_burst_of_short_calls_stays_in_Kafka_and_is_committed_like_a_backlog()
     {
-        var settings = new ShardSettings
+        var node = Burst(_ => (1, 500));
+
+        node.Returns.Count.ShouldBe(4_010);
+        node.PendingCallsMax.ShouldBeLessThan(100);
+        node.Commits.Count(timeMs => timeMs is >= 2_000 and < 4_000).ShouldBeInRange(10, 14);
+    }
+
+    [Fact]
+    public void A_live_burst_of_slow_calls_is_read_at_once() => Burst(_ => (20, 20_000)).PendingCallsMax.ShouldBe(4_000);
+
+    [Fact]
+    public void A_fast_module_that_hangs_stops_holding_up_live_records() => Burst(call => (call < 10 ? 1 : 60_000, 500)).PendingCallsMax.ShouldBe(4_000);
+
+    private static TimedExecutors Burst(Func<int, (long Ms, long DurationUs)> timeOf)
+    {
+        var calls = 0;
+        var node = new TimedExecutors(OneModule("\"batch\": \"none\""), shards: 1, adjust: settings => settings with { BusyCallsOf = _ => 2 })
         {
-            Pipeline = PipelineFiles.Valid(OneModule("\"batch\": \"none\"")), Group = "g", ShardCount = 1, StoreId = "c0decafe0123", ReportsLogEnds = true,
+            Module = _ => timeOf(calls++) is var time ? (time.Ms, CoreNode.Result("{}") with { DurationUs = time.DurationUs }) : default,
         };
-        var core = new NodeCore(new NodeSettings { Shards = settings, CheckpointIntervalMs = 1_000, UrgentIntervalMs = UrgentMs });
-        var sources = new SourceFeed(settings);
-        var ends = new LogEnds(new Dictionary<TopicPartition, long> { [Partition] = 1_000_000 }, StartMs);
-        var inbox = new PriorityQueue<NodeMessage, (long DueMs, int Order)>();
-        var order = 0;
-        Post(sources.Open(Partition), StartMs - 1);
-        Post(new ShardsAssigned([new ShardId(0)]), StartMs - 1);
-        Post(new LogEndsSeen(ends), StartMs);
-        List<long> commits = [];
-        for (var nowMs = StartMs - 1; nowMs < EndMs + 1_000; nowMs++)
-        {
-            Post(new TimePassed(), nowMs);
-            if (nowMs is >= StartMs and < EndMs)
-                Post(sources.Read(new LogRecord(Partition, nowMs - StartMs, nowMs - ageMs, Encoding.UTF8.GetBytes(Values(1, "S1")))), nowMs);
-            while (inbox.TryPeek(out _, out var next) && next.DueMs <= nowMs)
-            {
-                List<NodeEffect> effects = [];
-                core.Handle(inbox.Dequeue(), nowMs, effects);
-                core.Settle(nowMs, effects);
-                foreach (var effect in effects)
-                {
-                    if (effect is Commit) commits.Add(nowMs);
-                    if (effect is BeginCall begun) Post(new CallReturned(begun.Call.Id, CoreNode.Result("{}"), true), nowMs);
-                    else if (NullStore.Respond(effect) is { } response) Post(response, effect is Commit ? nowMs + TookMs : nowMs);
-                }
-            }
-        }
-
-        return commits;
-
-        void Post(NodeMessage message, long dueMs) => inbox.Enqueue(message, (dueMs, order++));
+        node.Produce(0, stations: 10);
+        for (var record = 0; record < 400; record++) node.Produce(500, stations: 10);
+        node.Run(5_000);
+        return node;
     }
 }

@@ -426,7 +426,7 @@ public class NodeDecisionTests
     }
 
     [Fact]
-    public void Results_do_not_wait_after_a_large_commit_unless_new_records_have_arrived()
+    public void Results_do_not_wait_after_a_large_commit_if_a_pause_would_gather_nothing()
     {
         Run(Zero);
         var large = $$"""[{"stationId":"S0","value":"{{new string('x', 300_000)}}"}]""";
@@ -435,12 +435,7 @@ public class NodeDecisionTests
         Handle(new CommitFinished(Store(Commit(Now + 1_000).Checkpoints)), endMs);
 
         CompleteCall("{}", endMs);
-        Handle(new CommitFinished(Store(Take<Commit>().ShouldHaveSingleItem().Checkpoints)), endMs + 1);
-
-        Read(Zero, 1, endMs + 1);
-        CompleteCall("{}", endMs + 1);
-        Take<Commit>().ShouldBeEmpty();
-        core.NextDueMs.ShouldBe(endMs + 100, "the early commit must not shorten the pause for new records");
+        Take<Commit>().ShouldHaveSingleItem();
     }
 
     [Fact]

@@ -223,7 +223,7 @@ public class KeyedTests
             0, effects);
         shard.Fullness.ShouldBeGreaterThanOrEqualTo(0.8);
         shard.PositionOf(new TopicPartition("METERS", 0)).ShouldNotBeNull().ShouldBeLessThan(20);
-        shard.IsUrgent.ShouldBeTrue();
+        shard.AwaitedMs.ShouldBe(0);
         shard.Outputs.Outbox.Bytes.ShouldBe(0);
         shard.TakeCheckpoint(release: false, 0).OutboxAdded.Select(entry => entry.Destination.Topic).Distinct()
             .ShouldBe(["parts/METERS/0", "batches/METERS/0"]);
