@@ -16,6 +16,10 @@ internal sealed class PostgreSqlPool : IAsyncDisposable
     // Applies if the address disables the timeout. A node that waited forever would never write again.
     private const int OpenSecondsMax = 60;
 
+    // A statement for many rows joins their keys with a table. For a few thousand keys, the planner would hash or sort the whole table, so the cost of a
+    // checkpoint would grow with the fleet. The other clients of a shared session must not get these settings.
+    private const string IndexLookups = "SET enable_hashjoin = off; SET enable_mergejoin = off; SET jit = off;";
+
     private readonly IReadOnlyList<NpgsqlDataSource> hosts;
     private readonly List<PoolerCheck> poolers = [];
     private readonly TimeSpan openingLimit;
@@ -66,7 +70,7 @@ internal sealed class PostgreSqlPool : IAsyncDisposable
                 {
                     await pooler.RunAsync(connection).ConfigureAwait(false);
                     var session = new PostgreSqlSession(connection, name);
-                    await session.RunAsync(setup).ConfigureAwait(false);
+                    await session.RunAsync(pooler.SharesSessions ? setup : IndexLookups + setup).ConfigureAwait(false);
                     if (names.Length > 1
                         && (await session.ReadAsync("SELECT pg_is_in_recovery()", row => row.Boolean(0)).ConfigureAwait(false))[0])
                         throw new NpgsqlException($"{name} is a standby");
