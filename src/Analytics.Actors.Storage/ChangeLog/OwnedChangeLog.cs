@@ -43,6 +43,9 @@ internal sealed class OwnedChangeLog : IDisposable
 
     public string Owner { get; }
 
+    /// <summary>Only the commit that has claimed the log may use this property.</summary>
+    public RecentRows Recent { get; } = new();
+
     /// <summary>Completes when the compaction in progress has ended, with any outcome. Null if there is none.</summary>
     public Task? Compaction => compaction?.Task;
 

@@ -94,7 +94,9 @@ internal sealed class OwnedChangeLogs(ChangeLogLimits limits) : IDisposable
     private bool MayAppend(OwnedChangeLog log, ShardCheckpoint checkpoint, int factor)
     {
         if (HasEarlierNodes || checkpoint.Release) return false;
-        if (checkpoint.Entities.Count > limits.CheckpointEntities || ShardChanges.BytesOf(checkpoint) > limits.CheckpointBytes) return false;
+        var bytes = ShardChanges.BytesOf(checkpoint);
+        var isLarge = checkpoint.Entities.Count > limits.LargeEntities || bytes > limits.LargeBytes;
+        if (bytes > limits.CheckpointBytes || (isLarge && !log.Recent.AreRewrittenBy(checkpoint))) return false;
         var changedBytesMax = Math.Max(limits.ChangedBytes, ChangedPerCheckpoint * log.Changes.LargestBytes);
         var hasCapacity = log.Encoder is { } encoder
             ? log.Changes.Count < factor * limits.Checkpoints && log.Changes.Bytes < factor * changedBytesMax
@@ -143,11 +145,13 @@ internal sealed record ChangeLogLimits
     /// <summary>The size of the net changes. The owner keeps them in memory, and results wait while a compaction writes them.</summary>
     public long ChangedBytes { get; init; } = 512 * 1024;
 
-    /// <summary>A checkpoint with more entities goes to the tables directly. It belongs to a backlog, which rarely writes a row again soon.</summary>
-    public int CheckpointEntities { get; init; } = 500;
+    /// <summary>A checkpoint with more entities or bytes is appended only if it rewrites <see cref="RecentRows"/>.</summary>
+    public int LargeEntities { get; init; } = 500;
+
+    public long LargeBytes { get; init; } = 1024 * 1024;
 
     /// <summary>A larger checkpoint goes to the tables directly.</summary>
-    public long CheckpointBytes { get; init; } = 1024 * 1024;
+    public long CheckpointBytes { get; init; } = 4 * 1024 * 1024;
 
     /// <summary>The number of shards per process that use their log at one time. Each needs an encoder of about 1 MB.</summary>
     public int OpenLogs { get; init; } = 64;

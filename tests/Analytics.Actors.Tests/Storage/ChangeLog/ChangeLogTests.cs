@@ -3,6 +3,7 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Storage;
 using Analytics.Actors.Storage.ChangeLog;
 using Analytics.Actors.Storage.Patches;
 using Analytics.Actors.Storage.PostgreSql;
@@ -126,17 +127,38 @@ public sealed class ChangeLogTests(PostgreSqlServer server) : IClassFixture<Post
     }
 
     [Theory]
-    [InlineData(1, 600_000, 6)]
-    [InlineData(1, 2_000_000, 0)]
-    [InlineData(600, 1, 0)]
+    [InlineData(1, 600_000, 1, 6)]
+    [InlineData(1, 5_000_000, 1, 0)]
+    [InlineData(400, 1, 6, 6)]
+    [InlineData(600, 1, 1, 6)]
+    [InlineData(600, 1, 2, 4)]
+    [InlineData(600, 1, 6, 0)]
     [Trait("Tier", "Gate")]
-    public async Task A_busy_shard_uses_its_log_unless_a_checkpoint_exceeds_a_limit(int stations, int bytesEach, int logged)
+    public async Task A_busy_shard_logs_large_checkpoints_only_if_they_rewrite_their_windows(int stations, int bytesEach, int groups, int logged)
     {
         var store = await OpenAsync();
         var epoch = (await store.TakeOverAsync(Zero, "node", default)).Epoch;
-        List<EntityState> entities = [.. Enumerable.Range(0, stations).Select(id => new EntityState(EntityKind.Station, $"{id}", new byte[bytesEach]))];
-        for (var number = 1; number <= 6; number++) await store.CommitAsync([Empty(Zero, epoch, number) with { Entities = entities }], default);
+        for (var number = 1; number <= 6; number++)
+            await store.CommitAsync([Empty(Zero, epoch, number) with { Entities = Windows(number % groups * stations, stations, bytesEach) }], default);
         (await CountAsync("change_log")).ShouldBe(logged);
+    }
+
+    [Fact]
+    public async Task A_statement_for_many_keys_does_not_scan_the_table()
+    {
+        var store = await OpenAsync(new ChangeLogLimits { OpenLogs = 0 });
+        var epoch = (await store.TakeOverAsync(Zero, "node", default)).Epoch;
+        await store.CommitAsync([Empty(Zero, epoch, 1) with { Entities = Windows(0, 10_000, 1) }], default);
+
+        // The counters can include the earlier transactions of the session.
+        const string Read = "SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_xact_user_tables WHERE relid = 'entity'::regclass";
+        var rows = await store.WithSession(async session =>
+        {
+            var before = session.Query(Read, row => row.Integer(0));
+            CheckpointWriter.WriteState(session, [Empty(Zero, epoch, 2) with { Entities = Windows(0, 2_000, 1) }]);
+            return (await session.ReadAsync(Read, row => row.Integer(0)))[0] - before[0];
+        });
+        rows.ShouldBeLessThanOrEqualTo(2 * 2_000);
     }
 
     [Theory]
@@ -406,6 +428,9 @@ public sealed class ChangeLogTests(PostgreSqlServer server) : IClassFixture<Post
             OutboxRemoved = [new(Uploads, number - 1)],
         };
     }
+
+    private static List<EntityState> Windows(int first, int count, int bytesEach) =>
+        [.. Enumerable.Range(first, count).Select(id => new EntityState(EntityKind.Window, $"{id}", new byte[bytesEach]))];
 
     private static byte[] LargeWindow(byte version)
     {
