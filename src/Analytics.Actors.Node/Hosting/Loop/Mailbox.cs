@@ -11,8 +11,11 @@ internal sealed class Mailbox<T>(long bytesMax)
     public const long DataBytesPerTake = 256 * 1024;
 
     private readonly Lock gate = new();
-    private readonly ManualResetEventSlim hasItems = new(false);
-    private readonly ManualResetEventSlim hasControl = new(false);
+
+    // Spinning would take the processor from the threads that the reader waits for.
+    private readonly ManualResetEventSlim hasItems = new(false, spinCount: 0);
+    private readonly ManualResetEventSlim hasControl = new(false, spinCount: 0);
+    private readonly ManualResetEventSlim hasGroup = new(false, spinCount: 0);
     private readonly ManualResetEventSlim hasCapacity = new(true);
 
     // The data of each channel, and the non-empty channels in round-robin order.
@@ -22,6 +25,7 @@ internal sealed class Mailbox<T>(long bytesMax)
     private List<(T Item, long Bytes)> control = [];
     private List<(T Item, long Bytes)> taken = [];
     private long bytes;
+    private int groupSize;
     private bool isClosed, isReaderBusy;
 
     public int Count
@@ -37,7 +41,8 @@ internal sealed class Mailbox<T>(long bytesMax)
 
     /// <summary>Adds an item, even to a full mailbox. Returns false if the mailbox is closed.</summary>
     /// <param name="channel">The data channel. Each channel preserves its order, and channels are served round-robin.</param>
-    public bool Post(T item, long itemBytes = 0, int channel = 0)
+    /// <param name="isGrouped">True for a control message that need not end <see cref="WaitForGroup"/> alone.</param>
+    public bool Post(T item, long itemBytes = 0, int channel = 0, bool isGrouped = false)
     {
         lock (gate)
         {
@@ -58,6 +63,7 @@ internal sealed class Mailbox<T>(long bytesMax)
             }
 
             if (!hasItems.IsSet) hasItems.Set();
+            if (!hasGroup.IsSet && (!isGrouped || control.Count == groupSize)) hasGroup.Set();
             return true;
         }
     }
@@ -98,6 +104,8 @@ internal sealed class Mailbox<T>(long bytesMax)
             isReaderBusy = true;
             control.Clear();
             if (!isClosed) hasControl.Reset();
+            groupSize = 0;
+            hasGroup.Reset();
             for (var takenBytes = 0L; takenBytes < dataBytes && turns.TryDequeue(out var waiting);)
             {
                 var item = waiting.Dequeue();
@@ -110,6 +118,18 @@ internal sealed class Mailbox<T>(long bytesMax)
             if (!isClosed && dataCount == 0) hasItems.Reset();
             return taken;
         }
+    }
+
+    /// <summary>Waits until this many grouped messages or any other item have arrived.</summary>
+    public void WaitForGroup(int size, TimeSpan atMost)
+    {
+        lock (gate)
+        {
+            if (control.Count >= size || dataCount > 0) return;
+            groupSize = size;
+        }
+
+        hasGroup.Wait(atMost);
     }
 
     /// <summary>Waits for control messages and takes only those. Data stays in the mailbox.</summary>

@@ -36,7 +36,11 @@ internal sealed class NodeLoop
     // The number of messages that are handled before their effects are executed.
     private const int SettleAfter = 256;
 
-    private static readonly TimeSpan LongestWait = TimeSpan.FromMilliseconds(500);
+    private const int LongestWaitMs = 500;
+
+    // The loop waits for half of the running short calls if that is at least this many, for at most this time.
+    private const int GroupMin = 8, GroupWaitMs = 20;
+
     private static readonly TimePassed TimeHasPassed = new();
 
     private readonly int number;
@@ -164,6 +168,8 @@ internal sealed class NodeLoop
 
     private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
 
+    private TimeSpan UntilDue(long atMostMs) => TimeSpan.FromMilliseconds(Math.Clamp(core.NextDueMs - NowMs ?? atMostMs, 0, atMostMs));
+
     private void Run()
     {
         try
@@ -202,8 +208,9 @@ internal sealed class NodeLoop
     // This is a separate method, because the runtime optimizes only methods that are called repeatedly.
     private void RunTurn(OutcomePriority priority)
     {
-        var wait = core.NextDueMs is { } due
-            ? TimeSpan.FromMilliseconds(Math.Clamp(due - NowMs, 0, LongestWait.TotalMilliseconds)) : LongestWait;
+        // Waking up for a few outcomes would cost more than their calls, and would send equally few dependent calls to the workers.
+        if (core.CountFastCalls(NowMs) / 2 is >= GroupMin and var half) mailbox.WaitForGroup(Math.Min(half, SettleAfter), UntilDue(GroupWaitMs));
+        var wait = UntilDue(LongestWaitMs);
         var outcomeWait = priority.WaitFor(wait, NowMs);
         batch = outcomeWait is { } within ? mailbox.TakeControl(within) : mailbox.Take(wait, priority.DataBytes);
         var woken = Stopwatch.GetTimestamp();

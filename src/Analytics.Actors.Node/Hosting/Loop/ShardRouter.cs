@@ -67,7 +67,7 @@ internal sealed class ShardRouter
     /// <returns>False if a recipient has ended.</returns>
     public bool Post(NodeMessage message)
     {
-        if (AddresseeOf(message) is { } shard) return mailboxes[placement.ExecutorOf(shard)].Post(message);
+        if (AddresseeOf(message) is { } shard) return mailboxes[placement.ExecutorOf(shard)].Post(message, isGrouped: message is CallReturned);
         var isPosted = true;
         foreach (var mailbox in mailboxes) isPosted &= mailbox.Post(message);
         return isPosted;

@@ -18,6 +18,23 @@ public class MailboxTests
         mailbox.Count.ShouldBe(0);
     }
 
+    [Theory]
+    [InlineData(2, 0, true)]
+    [InlineData(100, 0, false)]
+    [InlineData(100, 10, false)]
+    public async Task The_wait_for_a_group_ends_with_its_last_message_or_with_any_other_item(int size, int bytes, bool isGrouped)
+    {
+        var mailbox = new Mailbox<string>(1_000);
+        mailbox.Post("outcome", isGrouped: true);
+        var taken = Task.Run(() =>
+        {
+            mailbox.WaitForGroup(size, TimeSpan.FromMinutes(5));
+            return mailbox.Take(TimeSpan.Zero).Count;
+        });
+        mailbox.Post("next", bytes, isGrouped: isGrouped);
+        (await taken.EventuallyAsync()).ShouldBe(2);
+    }
+
     [Fact]
     public void Channels_take_turns_and_each_keeps_its_order()
     {
