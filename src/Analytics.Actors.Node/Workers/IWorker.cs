@@ -15,6 +15,9 @@ internal interface IWorker
     void Call(uint number, IReadOnlyList<ModuleInput> inputs, string? traceParent) =>
         throw new NotSupportedException("This worker does not run vectorized modules.");
 
+    /// <summary>Writes the calls to the process. One write for all calls of a dispatch wakes the process only once.</summary>
+    void Flush();
+
     /// <summary>Asks a call that has timed out to stop. Only code that awaits can observe the cancellation.</summary>
     void Cancel(uint number);
 

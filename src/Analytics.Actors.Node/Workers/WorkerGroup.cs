@@ -9,7 +9,8 @@ namespace Analytics.Actors.Node.Workers;
 /// </summary>
 /// <remarks><para>A process with a free thread receives a call immediately. If several short calls are queued, it also receives as many as
 /// it can start within <see cref="AheadMs"/>. Calls that arrive in the meantime wait for the next dispatch, so calls and outcomes cross the
-/// pipe in groups. A process starts its calls in order, so the first calls without an outcome are the running ones. The remaining calls
+/// pipe in groups. If many longer calls are queued, one waits in the pipe, so that the process does not idle between two calls.
+/// A process starts its calls in order, so the first calls without an outcome are the running ones. The remaining calls
 /// move to another process if a call is slow or the process dies.</para> <para>When a process dies, its running calls become suspects. Each
 /// suspect is retried in a process that runs nothing else. A suspect fails if that process also dies, and the others complete normally. A
 /// call that was running alone when memory ran out fails immediately. Its shard counts that failure, and the shard's next owner continues
@@ -19,8 +20,11 @@ internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsy
     /// <summary>A process that has not loaded the module within this time is killed.</summary>
     public static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(60);
 
-    private const double AheadMs = 2;
+    private const double AheadMs = 5;
     private const int MaxAhead = 256;
+
+    // The round trip for the next call takes up to a few milliseconds, which matters little beside a longer call.
+    private const double PrefetchMaxMs = 200;
 
     // This many crashes without an outcome in between mark the module as failed. The crashes of one station count once.
     private const int MaxCrashes = 5;
@@ -29,7 +33,6 @@ internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsy
     private const int MaxKills = 5;
 
     private static readonly TimeSpan CheckEvery = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan SlowAfter = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan MemoryEvery = TimeSpan.FromSeconds(1);
 
     // Starting a process costs as much as many calls, so a backlog must last this long first.
@@ -137,6 +140,8 @@ internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsy
     // True if the code has run before, and a station waits that has neither crashed a process nor failed. Its call must not pay for the crashes of others.
     private bool HasHarmlessCalls => !isLoadFailure && double.IsFinite(averageMs) && waiting.All.Concat(groups?.Waiting ?? [])
         .Any(queued => queued.Call.HasWorked && !crashes.Contains(queued.Call.Input.Station));
+
+    private TimeSpan SlowAfter => TimeSpan.FromMilliseconds(20 + (2 * Math.Min(averageMs, PrefetchMaxMs)));
 
     private bool HasReadyProcess => slots.Exists(slot => slot.IsReady);
 
@@ -448,8 +453,7 @@ internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsy
         // One process receives no new calls, so that it becomes free for the suspects, which must run alone.
         var draining = suspects.Count == 0 || slots.Exists(slot => slot.IsAlone)
             ? null : slots.Where(IsOpen).MinBy(slot => slot.Calls.Count);
-        foreach (var slot in slots)
-            slot.MaxCalls = IsOpen(slot) && slot != draining && slot.Calls.Count < limits.Threads ? limits.Threads + Ahead(slot) : 0;
+        foreach (var slot in slots) slot.MaxCalls = IsOpen(slot) && slot != draining ? limits.Threads + Ahead(slot) : 0;
         while (waiting.Count > 0 || groups is { ReadyGroups: > 0 })
         {
             if (SelectFor(waiting.Peek()?.Call) is not { } free) break;
@@ -458,6 +462,7 @@ internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsy
             else if (groups!.Take() is { } group) Send(free, new WorkerCall(group.Calls[0].Call, group.OnFailure, group));
         }
 
+        foreach (var slot in slots) slot.Worker.Flush();
         if (Backlog == 0) behindSince = null;
         else Grow();
         if (Backlog == 0 && isRetired) slots.ForEach(Drain);
@@ -480,10 +485,14 @@ internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsy
     private IEnumerable<WorkerCall> RunningIn(WorkerSlot slot) => slot.Calls.Take(limits.Threads);
 
     // Returns how many calls may wait in the process's pipe.
-    private int Ahead(WorkerSlot slot) =>
-        groups is not null || slot.IsRecalled || slot.TrialCalls is not null || averageMs > AheadMs
-        || (slot.Calls.Count > 0 && slot.Calls[0].Elapsed(time) > SlowAfter)
-            ? 0 : (int)Math.Min(MaxAhead, AheadMs * limits.Threads / Math.Max(averageMs, 0.001));
+    private int Ahead(WorkerSlot slot)
+    {
+        if (groups is not null || slot.IsRecalled || slot.TrialCalls is not null || averageMs > PrefetchMaxMs) return 0;
+        if (slot.Calls.Count > 0 && slot.Calls[0].Elapsed(time) > SlowAfter) return 0;
+        // The last calls stay in the queue for the first thread that becomes free.
+        if (averageMs > AheadMs) return waiting.Count > 2 * limits.Processes * limits.Threads ? 1 : 0;
+        return slot.Calls.Count < limits.Threads ? (int)Math.Min(MaxAhead, AheadMs * limits.Threads / Math.Max(averageMs, 0.001)) : 0;
+    }
 
     private void Send(WorkerSlot slot, WorkerCall call)
     {

@@ -87,6 +87,12 @@ internal sealed partial class WorkerProcess : IWorker
         Send(new WorkerTask(
             traceParent is null ? WorkerRequest.Call : WorkerRequest.TracedCall, number, TraceParent: traceParent, Inputs: inputs));
 
+    public void Flush()
+    {
+        lock (gate)
+            if (outgoing.Count > 0) Monitor.Pulse(gate);
+    }
+
     public void Cancel(uint number) => Send(new WorkerTask(WorkerRequest.Cancel, number));
 
     public void Recall() => Send(new WorkerTask(WorkerRequest.Recall));
@@ -124,7 +130,7 @@ internal sealed partial class WorkerProcess : IWorker
         {
             if (isEnding) return;
             outgoing.Add(task);
-            if (outgoing.Count == 1) Monitor.Pulse(gate);
+            if (task.Kind is WorkerRequest.Cancel or WorkerRequest.Recall) Monitor.Pulse(gate);
         }
     }
 

@@ -8,6 +8,7 @@ namespace Analytics.Actors.Tests.Node.Workers;
 internal sealed class FakeWorker(IWorkerListener listener, TimeProvider time) : IWorker
 {
     private readonly List<(uint Number, string Station, long BegunAt)> calls = [];
+    private readonly Queue<(uint Number, string Station)> unflushed = new();
     private bool isRecalled;
 
     public int ProcessId => 1;
@@ -50,10 +51,15 @@ internal sealed class FakeWorker(IWorkerListener listener, TimeProvider time) : 
         listener.OnExited(this, how, end);
     }
 
-    void IWorker.Call(uint number, ModuleInput input, string? traceParent)
+    void IWorker.Call(uint number, ModuleInput input, string? traceParent) => unflushed.Enqueue((number, input.Station));
+
+    void IWorker.Flush()
     {
-        calls.Add((number, input.Station, time.GetTimestamp()));
-        OnStarted?.Invoke(input.Station);
+        while (unflushed.TryDequeue(out var call))
+        {
+            calls.Add((call.Number, call.Station, time.GetTimestamp()));
+            OnStarted?.Invoke(call.Station);
+        }
     }
 
     void IWorker.Cancel(uint number)

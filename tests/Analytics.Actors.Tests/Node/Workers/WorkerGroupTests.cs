@@ -70,6 +70,23 @@ public sealed partial class WorkerGroupTests : IAsyncLifetime
         workers[0].Busy.ShouldBe(TimeSpan.Zero);
     }
 
+    [Theory]
+    [InlineData(20, 5, 2)]
+    [InlineData(20, 2, 1)]
+    [InlineData(1_000, 5, 1)]
+    public void One_call_of_a_long_queue_waits_in_the_pipe_until_the_running_call_is_slow(int callMs, int queued, int sent)
+    {
+        Start(processes: 1, threads: 1);
+        Call(["first", .. Enumerable.Range(0, queued).Select(number => $"{number}")]);
+        workers[0].Ready();
+        Pass(TimeSpan.FromMilliseconds(callMs));
+        workers[0].Complete("first");
+        Pass(TimeSpan.FromMilliseconds(2 * callMs));
+        workers[0].Calls.Count.ShouldBe(sent);
+        Pass(TimeSpan.FromMilliseconds(60));
+        workers[0].Calls.ShouldBe(["0"]);
+    }
+
     [Fact]
     public void Calls_queued_behind_a_slow_call_move_to_another_process()
     {
