@@ -9,16 +9,16 @@ namespace Analytics.Actors.Workshop.Bench.Counts;
 internal sealed class CountsScenario : InProcessScenario
 {
     private const int Hour = 3_600, MeasuredSeconds = 6 * Hour, MeasuredValues = 100;
-    private const string MainCase = "main";
+    private const string MainCase = "main", ModelCase = "model";
 
     private static readonly int[] Windows = [24, 168];
     private static readonly (string Name, int Days)[] Ages = [("week", 7), ("quarter", 90)];
 
     public override string Name => "counts";
 
-    public override string Description => "Bytes allocated and checkpointed per station event of the main job and per OCPP frame, on virtual time.";
+    public override string Description => "Commits, and bytes allocated and checkpointed, of the main job and of the OCPP pipeline, on virtual time.";
 
-    public override IEnumerable<string> CaseNames => Ages.Select(age => age.Name).Prepend(MainCase);
+    public override IEnumerable<string> CaseNames => [MainCase, ModelCase, .. Ages.Select(age => age.Name)];
 
     protected override IReadOnlyList<BenchFigure> Run(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
@@ -31,6 +31,13 @@ internal sealed class CountsScenario : InProcessScenario
             var (allocated, checkpointed) = lists.Run(MeasuredValues);
             Add($"{MainCase}, window {window}, allocated", allocated, "bytes/event");
             Add($"{MainCase}, window {window}, checkpointed", checkpointed, "bytes/event");
+        }
+
+        if (options.Selects(ModelCase))
+        {
+            var (commits, rows) = CountedModel.Run();
+            Add($"{ModelCase}, commits", commits, "commits/batch");
+            Add($"{ModelCase}, checkpointed", rows, "rows/event");
         }
 
         foreach (var (age, days) in Ages.Where(age => options.Selects(age.Name)))

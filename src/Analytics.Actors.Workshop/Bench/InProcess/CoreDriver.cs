@@ -32,6 +32,9 @@ internal sealed record CoreDriverOptions
     /// <summary>Receives every module call. Each call ends immediately with <see cref="Outcome"/>.</summary>
     public Action<ModuleCall>? Called { get; init; }
 
+    /// <summary>The calls of this module go to the queue instead, and the caller ends them.</summary>
+    public (string Module, CallQueue<QueuedCall> Calls) Queued { get; init; }
+
     public CallOutcome Outcome { get; init; } = new(CallOutcomeKind.Nothing, default, "");
 }
 
@@ -49,6 +52,7 @@ internal sealed class CoreDriver : IAsyncDisposable
     private readonly Func<NodeEffect, NodeMessage?> storeEffects;
     private readonly Action<ModuleCall>? called;
     private readonly CallOutcome outcome;
+    private readonly (string Module, CallQueue<QueuedCall> Calls) queued;
     private readonly TimePassed time = new();
     private readonly List<ShardEvent> events = [];
     private readonly RunBuilder reader;
@@ -64,6 +68,7 @@ internal sealed class CoreDriver : IAsyncDisposable
         storeEffects = options.Store is { } given ? effect => CallStore(given, effect) : options.StoreEffects;
         called = options.Called;
         outcome = options.Outcome;
+        queued = options.Queued;
         var identity = store?.OpenAsync(Group, options.Shards, default).AsTask().GetAwaiter().GetResult();
         // The caller's clock advances with the record count, so record timestamps may be far ahead of it.
         Settings = options.Adjust(new ShardSettings
@@ -149,6 +154,7 @@ internal sealed class CoreDriver : IAsyncDisposable
                 Commits++;
                 foreach (var checkpoint in commit.Checkpoints) RowsWritten += checkpoint.Entities.Count;
                 break;
+            case BeginCall begin when begin.Call.Module.Name == queued.Module: queued.Calls.Add(new QueuedCall(begin.Call)); break;
             case BeginCall begin:
                 called?.Invoke(begin.Call);
                 Core.Handle(new CallReturned(begin.Call.Id, outcome, true), nowMs, effects);

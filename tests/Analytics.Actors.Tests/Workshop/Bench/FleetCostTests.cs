@@ -15,6 +15,8 @@ public sealed class FleetCostTests
         ["main, window 24, checkpointed"] = 228,
         ["main, window 168, allocated"] = 2_588,
         ["main, window 168, checkpointed"] = 1_408,
+        ["model, commits"] = 1.48,
+        ["model, checkpointed"] = 4.08,
         ["week, live, allocated"] = 27_786,
         ["week, live, checkpointed"] = 9_199,
         ["week, live, timers"] = 0.147,
@@ -28,7 +30,7 @@ public sealed class FleetCostTests
     public async Task No_count_is_more_than_5_percent_above_its_recorded_figure()
     {
         // Optimized code allocates less, and other tests would share the pools. A process of its own, without tiers, always gives the same counts.
-        var start = SelfLauncher.Of(typeof(BenchScenarios).Assembly, ["bench", "counts", "--cases", "main,week", "--json"]);
+        var start = SelfLauncher.Of(typeof(BenchScenarios).Assembly, ["bench", "counts", "--cases", "main,model,week", "--json"]);
         start.Environment["DOTNET_TieredCompilation"] = "0";
         start.Environment["DOTNET_ReadyToRun"] = "0";
         using var bench = Process.Start(start)!;
