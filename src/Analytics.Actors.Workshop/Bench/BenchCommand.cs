@@ -42,8 +42,8 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
             "Run the nodes with kafka.exactlyOnce, except in the \"wal\" scenario. Kafka Streams then uses transactions too.");
         var program = new Option<FileInfo>("--program")
         {
-            Description = "Installed executable that the \"fleet\", \"kafka-streams\", \"restart\" and \"wal\" scenarios measure. "
-                + "[default: this program]",
+            Description = "Installed executable that the \"fleet\", \"kafka-streams\", \"restart\" and \"wal\" scenarios measure, "
+                + "and \"scale-out\" for the main job. [default: this program]",
             HelpName = "FILE",
         };
         program.AcceptExistingOnly();
@@ -55,7 +55,7 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
         };
         var cases = new Option<string>("--cases")
         {
-            Description = $"Comma-separated cases of \"counts\" (main, week, quarter), \"fleet\" ({FleetCase.Names}), \"kafka-streams\" "
+            Description = $"Comma-separated cases of \"counts\" (main, model, week, quarter), \"fleet\" ({FleetCase.Names}), \"kafka-streams\" "
                 + $"({string.Join(", ", PeerCase.Names)}) or \"scale-out\" ({ScaleOutCase.Names}). [default: all]",
             HelpName = "LIST",
         };
@@ -120,7 +120,7 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
               analytics bench kafka-streams --bootstrap localhost:9092 --kafka-libs libs
               analytics bench mix --runs 9
               analytics bench latency --seconds 30 --json latency.json
-              analytics bench scale-out --cases unkeyed-1,unkeyed-4
+              analytics bench scale-out --cases model-1,model-4
               analytics bench mix scale --json --check > figures.json
             """);
         return command;

@@ -69,7 +69,7 @@ internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDispo
         Shards = (int?)settings?["shards"] ?? broker.Partitions;
         var files = new NodeFiles(broker.Kafka, group, Shards, broker.Translate(pipeline)) { IsExactlyOnce = broker.IsExactlyOnce };
         file = await files.WriteAsync(own, settings, cancellation).ConfigureAwait(false);
-        await RestartAsync(cancellation).ConfigureAwait(false);
+        await (launch?.Program is { } program ? StartProcessAsync(program, cancellation) : RestartAsync(cancellation)).ConfigureAwait(false);
     }
 
     /// <summary>Restarts the last node with its existing store, after <see cref="StopAsync"/> or <see cref="KillAsync"/>.</summary>

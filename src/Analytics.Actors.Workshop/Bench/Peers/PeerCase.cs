@@ -45,11 +45,9 @@ internal sealed record PeerCase(
     private static PeerCase MainJob(int stations, int records, bool isPython, long endMs)
     {
         var workload = new ListWorkload(stations, MainWindow, new WorkloadOptions { StartMs = endMs - (records * 1_000L) });
-        var pipeline = BenchPipelines.Edit(workload.Pipeline(keyed: false), root =>
-        {
-            root["modules"]![ListWorkload.Mean]!["code"] = isPython ? "python:main_job:mean" : CodeOf(typeof(WindowMean));
-            root["modules"]![ListWorkload.Fee]!["code"] = isPython ? "python:main_job:fee" : CodeOf(typeof(MeanFee));
-        });
+        var pipeline = isPython
+            ? workload.PipelineWith("python:main_job:mean", "python:main_job:fee")
+            : workload.PipelineWith(CodeOf(typeof(WindowMean)), CodeOf(typeof(MeanFee)));
         static JobResult Result(JsonNode upload)
         {
             var results = upload["stations"]!.AsArray();

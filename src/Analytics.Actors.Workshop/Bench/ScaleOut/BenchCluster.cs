@@ -20,7 +20,8 @@ internal sealed class BenchCluster : IAsyncDisposable
     public IEnumerable<BenchProcess> Processes => nodes.Select(node => node.Process);
 
     /// <summary>Starts a new cluster, and waits until its shards are spread evenly.</summary>
-    public async Task FormAsync(BenchBroker broker, string pipeline, JsonObject store, CancellationToken cancellation)
+    /// <param name="shared">The sections of the configuration that all nodes have, including <c>store</c>.</param>
+    public async Task FormAsync(BenchBroker broker, string pipeline, JsonObject shared, CancellationToken cancellation)
     {
         var group = $"{broker.GroupPrefix}-cluster";
         await broker.AddGroupAsync(group, () => Task.WhenAll(nodes.Select(node => node.EndAsync())), cancellation).ConfigureAwait(false);
@@ -29,7 +30,6 @@ internal sealed class BenchCluster : IAsyncDisposable
             var settings = new JsonObject
             {
                 ["nodeId"] = $"node-{index + 1}",
-                ["store"] = store.DeepClone(),
                 ["cluster"] = new JsonObject { ["host"] = "127.0.0.1", ["port"] = 0 },
                 // The embedded broker never ends a fetch early. With the usual 5 ms, empty fetches would be a large share of the measured
                 // work.
@@ -39,6 +39,7 @@ internal sealed class BenchCluster : IAsyncDisposable
                     ["consumer"] = broker.IsEmbedded ? new JsonObject { ["fetch.wait.max.ms"] = "200" } : [],
                 },
             };
+            foreach (var (name, section) in shared) settings[name] = section?.DeepClone();
             await node.JoinAsync(broker, group, pipeline, settings, cancellation).ConfigureAwait(false);
         }
 
@@ -58,6 +59,11 @@ internal sealed class BenchCluster : IAsyncDisposable
 
     /// <summary>Waits until the nodes have sent this many uploads since their start.</summary>
     public Task AwaitUploadsAsync(long uploads, CancellationToken cancellation) => AwaitCountAsync("uploads", uploads, cancellation);
+
+    /// <summary>Returns the number of group commits of all executors since their start.</summary>
+    public async Task<long> CountCommitsAsync(CancellationToken cancellation) =>
+        (await Task.WhenAll(nodes.Select(node => node.PollAsync(cancellation))).ConfigureAwait(false))
+        .Sum(progress => progress?.Checkpoints ?? throw new BenchFailedException("A node did not report its commits."));
 
     /// <summary>Waits until no module call is running and no output is waiting.</summary>
     public Task AwaitIdleAsync(CancellationToken cancellation) => AwaitAsync("finish their calls and outputs", async () =>

@@ -6,8 +6,13 @@ namespace Analytics.Actors.Workshop.Bench.ScaleOut;
 /// <param name="IsCatchUp">Whether the records are already in the topics when the nodes start.</param>
 internal sealed record ScaleOutCase(string Family, int Nodes, bool IsKeyed = false, int? Processors = null, bool IsCatchUp = false)
 {
+    /// <summary>The families of the main job: with short calls, and with a model that waits.</summary>
+    public const string Main = "main", Model = "model";
+
     public static IReadOnlyList<ScaleOutCase> All { get; } =
     [
+        new(Main, 1), new(Main, 2), new(Main, 4),
+        new(Model, 1), new(Model, 2), new(Model, 4),
         new("unkeyed", 1), new("unkeyed", 2), new("unkeyed", 4),
         new("keyed", 1, IsKeyed: true), new("keyed", 2, IsKeyed: true), new("keyed", 4, IsKeyed: true),
         new("catch-up", 1, IsCatchUp: true), new("catch-up", 4, IsCatchUp: true),
@@ -15,6 +20,8 @@ internal sealed record ScaleOutCase(string Family, int Nodes, bool IsKeyed = fal
     ];
 
     public static string Names => string.Join(", ", All.Select(one => one.Name));
+
+    public bool IsMainJob => Family is Main or Model;
 
     public string Name => Processors is null ? $"{Family}-{Nodes}" : Family;
 

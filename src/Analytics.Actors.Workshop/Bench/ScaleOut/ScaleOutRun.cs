@@ -33,7 +33,7 @@ internal sealed record ScaleOutRun(long Records, long Bytes, IReadOnlyList<Proce
         var feed = await ScaleOutFeed.CreateAsync(broker, workload, measured.IsKeyed, cancellation).ConfigureAwait(false);
         var ports = broker.Ports();
         await using var cluster = new BenchCluster(measured.Nodes, new NodeLaunch(options.NodeBuild, measured.Processors));
-        await cluster.FormAsync(broker, workload.Pipeline(measured.IsKeyed), database.StoreSettings, cancellation).ConfigureAwait(false);
+        await cluster.FormAsync(broker, workload.Pipeline(measured.IsKeyed), new() { ["store"] = database.StoreSettings }, cancellation).ConfigureAwait(false);
         for (var round = 1; round <= WarmUpRounds; round++)
             await ProcessAsync(WarmUpRecordsOf(options) * round / WarmUpRounds).ConfigureAwait(false);
 

@@ -3,37 +3,66 @@ using System.Globalization;
 namespace Analytics.Actors.Workshop.Bench.ScaleOut;
 
 /// <summary>
-/// Measures how work divides over nodes and threads. All nodes share this machine, so the scenario measures CPU time and bytes instead of elapsed time.
-/// The speed-up that it reports is a projection for machines that give each node, or each thread, its own processors.
+/// Measures how work divides over nodes and threads. All nodes share this machine, so only a model that waits shows a speed-up in elapsed time. The other
+/// speed-ups are projections from CPU time, for machines that give each node, or each thread, its own processors.
 /// </summary>
 internal sealed class ScaleOutScenario : IBenchScenario
 {
-    private const double ThreadsGoal = 6, KeyedGoal = 3.5, FetchedGoal = 1.1;
+    private const double ThreadsGoal = 6, KeyedGoal = 3.5, FetchedGoal = 1.1, ModelGoal = 3.6, MainGoal = 3, DatabaseGoal = 1.3;
     private const int GoalNodes = 4, ThreadsShown = 6;
 
     public string Name => "scale-out";
 
-    public string Description => "CPU time and fetched bytes of 1, 2 and 4 nodes and of a node's threads, with the projected speed-up.";
+    public string Description => "Speed-up, CPU time and database work of 1, 2 and 4 nodes, for the main job and for records of single stations.";
 
     public IEnumerable<string> CaseNames => ScaleOutCase.All.SelectMany(one => (string[])[one.Family, one.Name]).Distinct();
 
     public async Task<IReadOnlyList<BenchFigure>> RunAsync(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
-        var cases = ScaleOutCase.Select(options);
-        if (cases.Count == 0) return [];
-        DescribeMethod(options, progress);
-        var runs = cases.ToDictionary(one => one, _ => new List<ScaleOutRun>());
-        // CPU times and byte counts vary little, and one run of all cases takes minutes.
-        for (var number = 1; number <= (options.GivenRuns ?? 1); number++)
+        var cases = ScaleOutCase.Select(options).ToLookup(one => one.IsMainJob);
+        var main = await MeasureAsync(cases[true], options, MainJobFigures, async one =>
         {
-            foreach (var one in cases)
-            {
-                runs[one].Add(await ScaleOutRun.MeasureAsync(one, options, progress, cancellation).ConfigureAwait(false));
-                Report(one, runs[one][^1], progress);
-            }
-        }
+            var run = await MainJobRun.MeasureAsync(one, options, progress, cancellation).ConfigureAwait(false);
+            progress.Report(string.Create(
+                CultureInfo.InvariantCulture, $"{one.Name}: {run.Events:#,0} station events in {run.Seconds:0.0} s with {run.Commits:#,0} commits"));
+            return run;
+        }).ConfigureAwait(false);
+        if (cases.Contains(false)) DescribeMethod(options, progress);
+        var others = await MeasureAsync(cases[false], options, Figures, async one =>
+        {
+            var run = await ScaleOutRun.MeasureAsync(one, options, progress, cancellation).ConfigureAwait(false);
+            Report(one, run, progress);
+            return run;
+        }).ConfigureAwait(false);
+        return [.. main, .. others];
+    }
 
-        return [.. cases.SelectMany(one => Figures(one, runs[one], one.Nodes > 1 ? runs.GetValueOrDefault(one with { Nodes = 1 }) : null))];
+    /// <param name="alone">The runs of the same case with one node, or null if there are none to compare with.</param>
+    internal IEnumerable<BenchFigure> MainJobFigures(ScaleOutCase one, List<MainJobRun> runs, List<MainJobRun>? alone)
+    {
+        var hasModel = one.Family == ScaleOutCase.Model;
+        BenchFigure?[] figures =
+        [
+            Figure("elapsed", runs.Select(run => (double?)run.Seconds), "s"),
+            hasModel ? Ratio("measured speed-up", run => 1 / run.Seconds, BenchGoal.AtLeast(ModelGoal))
+                : Ratio("projected speed-up", run => 1 / run.NodeSeconds.Max(), BenchGoal.AtLeast(MainGoal)),
+            PerEvent("CPU of all nodes", run => run.NodeSeconds.Sum() * 1e6, "us"),
+            Figure("commits", runs.Select(run => (double?)run.Commits / run.Batches), "commits/batch"),
+            PerEvent("rows", run => run.Database?.Rows, "rows"),
+            PerEvent("WAL", run => run.Database?.WalBytes, "bytes"),
+            PerEvent("CPU of PostgreSQL", run => run.Database?.ProcessorSeconds * 1e6, "us"),
+            Ratio("CPU of PostgreSQL / one node", run => run.Database?.ProcessorSeconds, hasModel ? null : BenchGoal.AtMost(DatabaseGoal)),
+        ];
+        return figures.OfType<BenchFigure>();
+
+        BenchFigure? PerEvent(string what, Func<MainJobRun, double?> total, string unit) =>
+            Figure(what, runs.Select(run => total(run) / run.Events), $"{unit}/event");
+
+        BenchFigure? Ratio(string what, Func<MainJobRun, double?> value, BenchGoal? goal) =>
+            Figure(what, runs.Zip(alone ?? [], (run, single) => value(run) / value(single)), "x", one.Nodes == GoalNodes ? goal : null);
+
+        BenchFigure? Figure(string what, IEnumerable<double?> values, string unit, BenchGoal? goal = null) =>
+            values.OfType<double>().Where(double.IsFinite).ToList() is [_, ..] known ? Medians.Figure(Name, $"{one.Name}, {what}", known, unit, goal) : null;
     }
 
     /// <param name="alone">The runs of the same case with one node, or null if there are none to compare with.</param>
@@ -62,6 +91,17 @@ internal sealed class ScaleOutScenario : IBenchScenario
 
         BenchFigure Figure(string what, IEnumerable<double> values, string unit, BenchGoal? goal = null) =>
             Medians.Figure(Name, $"{one.Name}, {what}", [.. values], unit, goal);
+    }
+
+    private static async Task<IEnumerable<BenchFigure>> MeasureAsync<TRun>(
+        IEnumerable<ScaleOutCase> cases, BenchOptions options, Func<ScaleOutCase, List<TRun>, List<TRun>?, IEnumerable<BenchFigure>> figures,
+        Func<ScaleOutCase, Task<TRun>> measure)
+    {
+        var runs = cases.ToDictionary(one => one, _ => new List<TRun>());
+        // One run of all cases takes minutes.
+        for (var number = 1; number <= (options.GivenRuns ?? 1); number++)
+            foreach (var (one, own) in runs) own.Add(await measure(one).ConfigureAwait(false));
+        return runs.Keys.SelectMany(one => figures(one, runs[one], one.Nodes > 1 ? runs.GetValueOrDefault(one with { Nodes = 1 }) : null));
     }
 
     private static void DescribeMethod(BenchOptions options, IBenchProgress progress)

@@ -54,5 +54,11 @@ internal sealed class ListWorkload(int stations, int window, WorkloadOptions opt
         }
         """;
 
+    public string PipelineWith(string meanCode, string feeCode) => BenchPipelines.Edit(Pipeline(keyed: false), root =>
+    {
+        root["modules"]![Mean]!["code"] = meanCode;
+        root["modules"]![Fee]!["code"] = feeCode;
+    });
+
     private double ValueOf(long number, int item) => Draw((number << 16) + item, 0) % 1_200 / 10.0;
 }

@@ -41,6 +41,21 @@ public class ScaleOutTests
             ]);
     }
 
+    [Theory]
+    [InlineData("model", "measured speed-up", 4, true)]
+    [InlineData("main", "projected speed-up", 2.5, false)]
+    public void Only_the_model_has_a_measured_speed_up_and_unknown_figures_are_omitted(string family, string name, double speedUp, bool isMet)
+    {
+        var alone = new MainJobRun(10, 500, 60, [10], 20, new DatabaseUsage(1_000, null, 2));
+        var four = new MainJobRun(10, 500, 15, [3, 4, 3, 3], 50, new DatabaseUsage(1_500, null, 3));
+
+        var figures = new ScaleOutScenario().MainJobFigures(new ScaleOutCase(family, 4), [four], [alone]).ToDictionary(one => one.Variant.Split(", ")[1]);
+
+        (Math.Round(figures[name].Value, 2), figures[name].IsMet).ShouldBe((speedUp, isMet));
+        (figures["commits"].Value, figures["WAL"].Value, figures["CPU of PostgreSQL / one node"].Value).ShouldBe((5, 3, 1.5));
+        figures.ShouldNotContainKey("rows");
+    }
+
     [Fact]
     public void Only_the_connections_of_the_process_count()
     {
