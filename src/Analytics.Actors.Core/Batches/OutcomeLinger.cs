@@ -2,7 +2,6 @@ using System.Runtime.InteropServices;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Routing;
-using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Core.Batches;
 
@@ -10,11 +9,11 @@ namespace Analytics.Actors.Core.Batches;
 /// Decides when a shard must commit its outcomes for the batches of other shards. A batch usually ends with its last outcome, so the earlier outcomes
 /// wait until the executor has no pending call for the batch, and at most for <see cref="ShardSettings.LingerMs"/>.
 /// </summary>
+/// <remarks>At a deadline, the batch asks for its outcomes, and the shard commits them before it responds.</remarks>
 internal sealed class OutcomeLinger(ShardSettings settings, ShardOutputs outputs)
 {
-    // If a batch can end without all outcomes, an outcome waits for at most this fraction of its distance from that time. Only the batch's own shard
-    // knows the exact time, so commits become denser on both sides of the estimate.
-    private const int DistanceDivisor = 4;
+    // Only the batch's shard knows when "completeAt" is reached, so an outcome for such a batch waits for at most this fraction of the batch's age.
+    private const int AgeDivisor = 4;
 
     private readonly Dictionary<Key, Calls> batches = [];
 
@@ -42,7 +41,7 @@ internal sealed class OutcomeLinger(ShardSettings settings, ShardOutputs outputs
         if (batch.IsHome) return;
         ref var calls = ref CallsOf(module, batch, nowMs);
         if (calls.Pending == 0) drained.Add(Key.Of(module, batch));
-        if (isQueued) outputs.CommitBy(nowMs + LingerMsOf(calls, batch, nowMs));
+        if (isQueued) outputs.CommitBy(nowMs + LingerMsOf(calls, nowMs));
     }
 
     /// <summary>Ends the wait of the outcomes whose batch has no pending call in any of the executor's shards.</summary>
@@ -70,21 +69,12 @@ internal sealed class OutcomeLinger(ShardSettings settings, ShardOutputs outputs
 
     private bool HasQueuedOutcomes(in Key key) => outputs.HasQueuedOutcomes(key.Module, key.BatchId);
 
-    private long LingerMsOf(in Calls calls, in PendingBatch pending, long nowMs)
+    private long LingerMsOf(in Calls calls, long nowMs) => calls.Settings switch
     {
-        if (calls.Settings is not { } batch) return 0;
-        var distanceMs = long.MaxValue;
-        if (batch.HasDeadline)
-        {
-            // The batch's shard may have read a live record sooner. Any later record restarts the deadline of a window.
-            var firstMs = RecordAge.IsLive(pending.RecordMs, calls.ReadMs) ? Math.Min(pending.RecordMs, calls.ReadMs) : calls.ReadMs;
-            var lastMs = pending.WindowStartMs is null ? calls.ReadMs : nowMs;
-            distanceMs = Math.Max(0, Math.Max(firstMs + batch.DeadlineMs - nowMs, nowMs - lastMs - batch.DeadlineMs));
-        }
-
-        if (batch.CompleteAt is not null) distanceMs = Math.Min(distanceMs, Math.Abs(Math.Max(calls.ReadMs, calls.ClosesMs) - nowMs));
-        return Math.Min(settings.LingerMs, distanceMs / DistanceDivisor);
-    }
+        null => 0,
+        { CompleteAt: null } => settings.LingerMs,
+        _ => Math.Min(settings.LingerMs, Math.Abs(Math.Max(calls.ReadMs, calls.ClosesMs) - nowMs) / AgeDivisor),
+    };
 
     private ref Calls CallsOf(string module, in PendingBatch batch, long readMs)
     {
@@ -92,7 +82,7 @@ internal sealed class OutcomeLinger(ShardSettings settings, ShardOutputs outputs
         if (exists || !settings.Pipeline.Modules.TryGetValue(module, out var declared)) return ref calls;
         calls.Settings = settings.BatchOf(declared, batch.Source.Topic);
         calls.ReadMs = readMs;
-        calls.ClosesMs = batch.WindowStartMs + declared.Batch.LengthMs + declared.Batch.LatenessMs ?? 0;
+        calls.WatermarkMs = batch.WindowStartMs + declared.Batch.LengthMs + declared.Batch.LatenessMs ?? 0;
         return ref calls;
     }
 
@@ -111,9 +101,12 @@ internal sealed class OutcomeLinger(ShardSettings settings, ShardOutputs outputs
         public long ReadMs;
 
         /// <summary>The earliest time at which the watermark can close an event-time window; 0 for the batch of a record.</summary>
-        public long ClosesMs;
+        public long WatermarkMs;
 
         /// <summary>Null if the module was removed.</summary>
         public BatchConfiguration? Settings;
+
+        /// <summary>The earliest time at which the batch can end. An idle window closes before its watermark.</summary>
+        public readonly long ClosesMs => Math.Min(WatermarkMs, ReadMs + (Settings?.DeadlineMs ?? 0));
     }
 }

@@ -90,8 +90,8 @@ internal sealed class Shard
         idleClocks = new IdleClocks(settings, Progress, Outputs.Clocks, cursors, backlog, observers);
 
         var outcomes = new OutcomeRouter(settings, Outputs, Batches);
-
         Linger = outcomes.Linger;
+
         var pipeline = settings.Pipeline;
         var windowContexts = new WindowContexts(
             pipeline.TimeZone, settings.TimestampAheadMaxMs, topic => pipeline.Plans.Of(topic.Name), pipeline.Spans, Outputs.Clocks);
@@ -131,7 +131,6 @@ internal sealed class Shard
     public DedupOffsets DedupOffsets { get; } = new();
     public BatchRegister Batches { get; }
     public OutcomeLinger Linger { get; }
-
     public RefusedOutputs Refusals { get; }
     public BatchHandlers Handlers { get; }
     public ShardSuspensions Suspensions { get; }
@@ -281,8 +280,10 @@ internal sealed class Shard
         Outputs.IsUrgent || receiver.IsAwaited || NeedsPromptCommit || backlog.UnsavedShare >= DeferringFullnessMax
         || (Outputs.CommitDueMs is not null && (Calls.IsClosed || Calls.IsHolding)) ? 0 : Outputs.CommitDueMs;
 
-    /// <summary>True if calls, a producer or an operator cannot continue before the next checkpoint.</summary>
-    public bool NeedsPromptCommit => Outputs.Claim.IsUnsaved || Calls.IsWaiting || Handlers.IsUrgent || Commands.IsUnsaved || Outputs.DeadLetters.IsAwaited;
+    /// <summary>True if calls, a producer, a deadline or an operator cannot continue before the next checkpoint.</summary>
+    public bool NeedsPromptCommit =>
+        Outputs.Claim.IsUnsaved || Calls.IsWaiting || Handlers.IsUrgent || Commands.IsUnsaved || Outputs.DeadLetters.IsAwaited
+        || exchange.AwaitedNumber > CheckpointNumber;
 
     /// <summary>
     /// True if no call is running and no output for a topic is unsent, so the shard can be released. The next owner sends any remaining
@@ -410,7 +411,7 @@ internal sealed class Shard
         cursors.TimePassed(nowMs);
         Suspensions.TimePassed(nowMs);
         if (Batches.NextDueMs <= nowMs) Batches.TimePassed(overdue.Review, nowMs);
-        if (exchange.NextDueMs <= nowMs) exchange.Respond(overdue.Receive, nowMs);
+        if (exchange.NextDueMs <= nowMs) exchange.Respond(overdue.Receive, CheckpointNumber, committedNumber, nowMs);
         Handlers.StartDue(nowMs);
         if (nowMs - sweptMs < SweepIntervalMs) return;
         sweptMs = nowMs;
@@ -543,6 +544,7 @@ internal sealed class Shard
         Outputs.Outbox.Committed(taken.Checkpoint.OutboxAdded, taken.Held);
         Outputs.Claim.CheckpointCommitted();
         receiver.CheckpointCommitted();
+        exchange.Committed(number);
         Commands.Committed(number);
         couldRelease.Committed = couldRelease.Taken;
         Handlers.Committed();

@@ -49,7 +49,7 @@ internal sealed class OutcomeStatuses(
             if (count < request.Outstanding && (count == 0 || wait.OwnMs >= Batch.StragglerMinMs))
             {
                 if (!unacknowledged.TryGetValue(from, out var sent)) unacknowledged.Add(from, sent = UnacknowledgedBy(from));
-                var isSending = outputs.HasQueuedOutcomes(request.Module, request.BatchId) || sent?.Contains(KeyOf(request)) != false;
+                var isSending = HasQueuedOutcomes(request) || sent?.Contains(KeyOf(request)) != false;
                 var delay = isSending ? OutcomeDelay.Sending : DelayOfRecords(request, nowMs);
                 if (count == 0 || delay != OutcomeDelay.Skipped) wait = new CallWait(delay, 0, request.Module);
             }
@@ -63,6 +63,13 @@ internal sealed class OutcomeStatuses(
 
         return statuses;
     }
+
+    /// <summary>Returns true if outcomes of the batch wait for the next checkpoint.</summary>
+    public bool HasQueuedOutcomes(OutcomeStatusRequest request) => outputs.HasQueuedOutcomes(request.Module, request.BatchId);
+
+    public bool MayEndAtDeadline(OutcomeStatusRequest request, OutcomeStatus status) =>
+        !status.ExtendsDeadline && settings.Pipeline.Modules.TryGetValue(request.Module, out var module) && module.Batch.HasDeadline
+        && request.AgeMs >= module.Batch.DeadlineMs;
 
     /// <summary>Returns true if an outage or a backlog in this shard concerns a batch of this age.</summary>
     public bool IsCatchingUp(ModuleConfiguration module, long ageMs, long nowMs) =>

@@ -3,17 +3,24 @@ using Analytics.Actors.Core.Protocol;
 namespace Analytics.Actors.Core.Shards.Waits;
 
 /// <summary>Sends the requests of a shard's overdue batches, and responds to the requests of all shards, including its own.</summary>
+/// <remarks>Invariant: a response that ends a batch at its deadline follows the outcomes that were ready before it.</remarks>
 internal sealed class StatusExchange(ShardId own, OutcomeStatuses statuses, ShardMessages messages)
 {
     private const int ItemsPerMessage = 250;
 
     // The requests that arrive during a pause share one search. A repeated request replaces the earlier one.
     private readonly Dictionary<(int From, long Wait), OutcomeStatusRequest> requests = [];
+
+    // The responses that wait for the commit of a checkpoint, with its number. A repeated request does not prolong that wait.
+    private readonly Dictionary<(int To, long Wait), (OutcomeStatus Status, long Number)> held = [];
     private readonly Dictionary<int, ShardMessage> filling = [];
     private readonly List<ShardMessage> outgoing = [];
     private long pausedUntilMs;
 
     public long? NextDueMs => requests.Count > 0 && statuses.IsReady ? pausedUntilMs : null;
+
+    /// <summary>The number of the last checkpoint that a response has needed.</summary>
+    public long AwaitedNumber { get; private set; }
 
     public void Ask(int shard, OutcomeStatusRequest request)
     {
@@ -24,16 +31,24 @@ internal sealed class StatusExchange(ShardId own, OutcomeStatuses statuses, Shar
     public void Receive(int from, OutcomeStatusRequest request) => requests[(from, request.Wait)] = request;
 
     /// <param name="receive">Takes the responses to this shard's own requests.</param>
-    public void Respond(Action<int, OutcomeStatus, long> receive, long nowMs)
+    public void Respond(Action<int, OutcomeStatus, long> receive, long takenNumber, long committedNumber, long nowMs)
     {
         List<(int From, OutcomeStatusRequest Request)> taken = [.. requests.Select(pair => (pair.Key.From, pair.Value))];
         requests.Clear();
         pausedUntilMs = nowMs + statuses.PauseMs;
-        foreach (var ((from, _), status) in taken.Zip(statuses.Find(taken, nowMs)))
+        foreach (var ((from, request), status) in taken.Zip(statuses.Find(taken, nowMs)))
         {
+            var number = statuses.MayEndAtDeadline(request, status) ? takenNumber + (statuses.HasQueuedOutcomes(request) ? 1 : 0) : 0;
             if (from == own.Value) receive(from, status, nowMs);
-            else MessageTo(from).Statuses.Add(status);
+            else if (number <= committedNumber) MessageTo(from).Statuses.Add(status);
+            else if (held.TryAdd((from, request.Wait), (status, number))) AwaitedNumber = Math.Max(AwaitedNumber, number);
         }
+    }
+
+    public void Committed(long number)
+    {
+        foreach (var (key, response) in held)
+            if (response.Number <= number && held.Remove(key)) MessageTo(key.To).Statuses.Add(response.Status);
     }
 
     public void TakeMessages(List<NodeEffect> effects)

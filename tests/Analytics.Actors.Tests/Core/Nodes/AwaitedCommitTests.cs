@@ -53,14 +53,41 @@ public class AwaitedCommitTests
 
     [Theory]
     [InlineData(300)]
+    [InlineData(1_005)]
     [InlineData(2_700)]
     public void A_deadline_includes_the_results_that_were_ready(int deadlineMs)
     {
         var node = RunBatch($$"""{ "deadline": "{{deadlineMs}}ms" }""");
 
-        node.Uploads[0].Results.ShouldBeGreaterThanOrEqualTo(node.Returns.Count(call => call.AtMs <= deadlineMs - PromptMs));
+        node.Uploads[0].Results.ShouldBeGreaterThanOrEqualTo(node.Returns.Count(call => call.AtMs < deadlineMs));
+        node.Uploads[0].AtMs.ShouldBeLessThanOrEqualTo(deadlineMs + PromptMs);
         node.Uploads.Sum(upload => upload.Results).ShouldBe(400);
-        node.Commits.Count.ShouldBeLessThan(60);
+        node.Commits.Count.ShouldBeLessThan(40);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void A_deadline_includes_the_ready_results_of_a_shard_that_has_read_the_record_at_another_time(int lateExecutor)
+    {
+        var node = new TimedExecutors(OneModule(""" "batch": { "deadline": "2700ms" } """), executors: 2)
+        {
+            Module = _ => (25, Result), FetchMs = executor => executor == lateExecutor ? 1_900 : 0,
+        };
+        node.Produce(0, stations: 600);
+        node.Run(6_000);
+
+        node.Uploads[0].Results.ShouldBeGreaterThanOrEqualTo(node.Returns.Count(call => call.AtMs < node.Uploads[0].AtMs - PromptMs));
+    }
+
+    [Fact]
+    public void A_window_that_has_closed_by_idleness_gets_its_last_outcome_promptly()
+    {
+        var node = new TimedExecutors(OneModule(""" "batch": { "kind": "window", "length": "1h" } """)) { Module = _ => (310, Result) };
+        node.Produce(0, stations: 20);
+        node.Run(8_000);
+
+        node.Uploads.ShouldHaveSingleItem().AtMs.ShouldBeInRange(6_200, 6_200 + PromptMs);
     }
 
     [Fact]

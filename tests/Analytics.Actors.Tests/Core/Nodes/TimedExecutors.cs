@@ -45,6 +45,9 @@ internal sealed class TimedExecutors
     /// <summary>Returns the duration and the outcome of a call.</summary>
     public Func<ModuleCall, (long Ms, CallOutcome Outcome)> Module { get; init; } = _ => (0, CoreNode.Result("{}"));
 
+    /// <summary>Returns how much later than planned an executor receives each record.</summary>
+    public Func<int, long> FetchMs { get; init; } = _ => 0;
+
     public Action<MessageEntry> OnEntry { get; init; } = _ => { };
 
     public List<long> Commits { get; } = [];
@@ -60,7 +63,7 @@ internal sealed class TimedExecutors
     {
         var value = Encoding.UTF8.GetBytes(Values(1, [.. Enumerable.Range(first, stations).Select(number => $"S{number}")]));
         var record = new LogRecord(Partition, offset++, CoreNode.StartMs + atMs - ageMs, value);
-        Broadcast(() => sources.Read(record), atMs);
+        for (var executor = 0; executor < cores.Length; executor++) Post(executor, sources.Read(record), atMs + FetchMs(executor));
     }
 
     /// <param name="logEnd">The end offset that the brokers report.</param>
