@@ -74,8 +74,8 @@ internal sealed class ShardSlot(ShardId id)
         LastBacklogMs = LastLiveMs = 0;
         foreach (var clock in Shard?.Outputs.Clocks.All ?? [])
         {
-            LastBacklogMs = Math.Max(LastBacklogMs, Math.Max(clock.BacklogMs, clock.BurstMs));
-            if (clock is { IsLagging: false, BurstMs: 0 }) LastLiveMs = Math.Max(LastLiveMs, clock.StoredMs);
+            LastBacklogMs = Math.Max(LastBacklogMs, clock.BehindMs);
+            LastLiveMs = Math.Max(LastLiveMs, clock.LiveMs);
         }
     }
 }

@@ -27,9 +27,12 @@ internal sealed class GroupClock(int index, long offlineRealTimeMs = 0)
     /// <summary>An import counts as running for this long after its last record.</summary>
     public const long ImportPauseMs = 30_000;
 
+    // Records belong to a burst if they have waited for this long.
+    private const long BurstAfterMs = 1_000;
+
     private Pin? pin;
     private bool isComplete;
-    private long steppedMs;
+    private long steppedMs, burstMs;
 
     public int Index => index;
 
@@ -50,8 +53,11 @@ internal sealed class GroupClock(int index, long offlineRealTimeMs = 0)
     /// <summary>The node's time at which the group last worked on a backlog, or 0.</summary>
     public long BacklogMs { get; private set; }
 
-    /// <summary>When the last record was applied, if it was part of a burst that the shard cannot keep up with; otherwise 0.</summary>
-    public long BurstMs { get; set; }
+    /// <summary>The node's time at which the group last worked on a backlog, or on a burst of live records that it cannot keep up with; or 0.</summary>
+    public long BehindMs => Math.Max(BacklogMs, burstMs);
+
+    /// <summary>The time of the last change that a live record or timer has made outside a burst, or 0.</summary>
+    public long LiveMs => IsLagging || StoredMs - burstMs <= BurstAfterMs ? 0 : StoredMs;
 
     /// <summary>The clock's time at the first record of the current backlog, or 0 if there is no backlog.</summary>
     public long BacklogFromMs { get; private set; }
@@ -148,6 +154,9 @@ internal sealed class GroupClock(int index, long offlineRealTimeMs = 0)
     }
 
     public void NoteBacklogWork(long nowMs) => BacklogMs = nowMs;
+
+    /// <summary>Records how long the record that was just applied has waited for the shard.</summary>
+    public void NoteWait(long waitedMs, long nowMs) => burstMs = waitedMs > BurstAfterMs ? nowMs : 0;
 
     /// <summary>Shows the time of a timer that the merge fires, until the result is disposed.</summary>
     public PinScope PinToTimer(long timeMs, long nowMs)

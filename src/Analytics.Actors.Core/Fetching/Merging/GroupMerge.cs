@@ -24,9 +24,6 @@ internal sealed class GroupMerge
     // How often a waiting merge checks its time limits.
     private const long CheckMs = 250;
 
-    // Records belong to a burst if they are this old, and the merge has not been idle for as long.
-    private const long BurstAfterMs = 1_000;
-
     // How often a blocked merge looks for calls that wait for missing topics. It is their default delay.
     private const long IncompleteCallsMs = 2_000;
 
@@ -207,8 +204,12 @@ internal sealed class GroupMerge
         if (input is PartitionInput) isWarm = input.IsHeadWarm;
         var step = new MergeStep(input.Key with { TimeMs = timeMs }, !overtakes && ProvesIdleness(nowMs), overtakes);
         if (!input.TryApplyHead(step, nowMs)) return WaitReason.Stations;
-        if (IsOrdered) checks.Check(input.HeadSource, input.Key.TimeMs, nowMs);
-        clock.BurstMs = nowMs - Math.Max(busySinceMs, timeMs) > BurstAfterMs ? nowMs : 0;
+        if (IsOrdered)
+        {
+            checks.Check(input.HeadSource, input.Key.TimeMs, nowMs);
+            clock.NoteWait(nowMs - Math.Max(busySinceMs, timeMs), nowMs);
+        }
+
         progressMs = nowMs;
         endMs = null;
         inputs.Update(input, nowMs);
