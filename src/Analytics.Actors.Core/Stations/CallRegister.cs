@@ -141,11 +141,12 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
     public bool IsAheadOfModules(TopicLoad load, bool isBacklog, long nowMs) => withheld.Count == 0 && load.ReadAhead.IsFarEnough(isBacklog, nowMs);
 
     /// <summary>Returns the number of running calls whose outcomes are about to arrive. See <see cref="RunningCalls.IsFast"/>.</summary>
+    /// <remarks>Vectorized calls do not count, because their group may start only when the executor is idle.</remarks>
     public int CountFast(long nowMs)
     {
         var count = 0;
         foreach (var calls in running.All)
-            if (calls.IsFast(nowMs)) count += calls.Count;
+            if (!calls.IsVectorized && calls.IsFast(nowMs)) count += calls.Count;
         return withheld.Count == 0 ? count : 0;
     }
 
@@ -315,7 +316,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
         if (running.TryGetValue(module.Name, out var calls)) return calls;
         // A coalescing module makes fewer calls if the shard reads ahead.
         var busyCount = module.Coalesce == CoalescePolicy.Latest ? null : busyCallsOf?.Invoke(module);
-        running.Set(calls = new RunningCalls(module.Name, busyCount ?? int.MaxValue));
+        running.Set(calls = new RunningCalls(module.Name, busyCount ?? int.MaxValue, isVectorized: module.MaxStations > 0));
         return calls;
     }
 

@@ -5,7 +5,7 @@ namespace Analytics.Actors.Core.Stations;
 
 /// <summary>The number of running calls of one module in one shard. It includes the calls that are queued in the module's pool.</summary>
 /// <param name="busyCount">The number of running calls at which the module counts as busy.</param>
-internal sealed class RunningCalls(string module, int busyCount) : INamed
+internal sealed class RunningCalls(string module, int busyCount, bool isVectorized = false) : INamed
 {
     private const int ShortCallUs = 1_000, AveragedCalls = 256, StalledMs = 1_000;
 
@@ -17,6 +17,8 @@ internal sealed class RunningCalls(string module, int busyCount) : INamed
     public int Count { get; set; }
 
     public int BusyCount => busyCount;
+
+    public bool IsVectorized => isVectorized;
 
     public void Began(long nowMs)
     {

@@ -163,6 +163,7 @@ internal sealed class Mailbox<T>(long bytesMax)
             hasCapacity.Set();
             hasItems.Set();
             hasControl.Set();
+            hasGroup.Set();
         }
     }
 }
