@@ -49,6 +49,8 @@ internal class ScheduledCall(ModuleCall moduleCall, Action<ModuleCall, CallRepor
     public void Begin(TimeProvider time)
     {
         begunAt = time.GetTimestamp();
+        // The span was created when the call was written to the worker's pipe.
+        activity?.SetStartTime(DateTime.UtcNow);
         if (Group is null) return;
         foreach (var call in Group.Calls) call.begunAt = begunAt;
     }
@@ -90,6 +92,6 @@ internal class ScheduledCall(ModuleCall moduleCall, Action<ModuleCall, CallRepor
     private CallReport Timed(in CallOutcome outcome, TimeSpan ran, bool isReleased)
     {
         if (activity is not null) Traces.EndCall(activity, outcome);
-        return new(outcome with { DurationUs = (long)Math.Min(ran.TotalMicroseconds, Call.Module.CallTimeoutMs * 1_000.0) }, ran, isReleased);
+        return new(outcome with { DurationUs = (long)Math.Min(Math.Ceiling(ran.TotalMicroseconds), Call.Module.CallTimeoutMs * 1_000.0) }, ran, isReleased);
     }
 }

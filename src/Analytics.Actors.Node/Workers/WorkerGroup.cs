@@ -302,6 +302,7 @@ internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsy
                 }
             }
 
+            if (slot is { DrainingSince: not null, Calls.Count: 0 }) End(slot);
             Dispatch();
             return slot.Calls.Count <= limits.Threads || averageMs > AheadMs
                 ? TimeSpan.Zero : TimeSpan.FromMilliseconds(Math.Min(AheadMs, slot.Calls.Count * averageMs / limits.Threads));
@@ -416,7 +417,6 @@ internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsy
         else if (call.Group is not { } group || message.Kind == WorkerReply.Error) call.End(OutcomeOf(message, slot), message.Ran);
         else if (replies is not null) group.Complete(OutcomesOf(replies, slot), message.Ran);
         else Fail(call, "the worker process sent an invalid reply");
-        if (slot is { DrainingSince: not null, Calls.Count: 0 }) End(slot);
     }
 
     private CallOutcome[] OutcomesOf(WorkerMessage[] replies, WorkerSlot slot) => Array.ConvertAll(replies, reply => OutcomeOf(reply, slot));
@@ -462,7 +462,8 @@ internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsy
             else if (groups!.Take() is { } group) Send(free, new WorkerCall(group.Calls[0].Call, group.OnFailure, group));
         }
 
-        foreach (var slot in slots) slot.Worker.Flush();
+        foreach (var slot in slots)
+            if (slot.Calls.Count > 0) slot.Worker.Flush();
         if (Backlog == 0) behindSince = null;
         else Grow();
         if (Backlog == 0 && isRetired) slots.ForEach(Drain);
@@ -541,7 +542,16 @@ internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsy
     private void Drain(WorkerSlot slot)
     {
         slot.DrainingSince ??= time.GetTimestamp();
+        Recall(slot);
         if (slot.Calls.Count == 0) End(slot);
+    }
+
+    // Takes back the calls that wait in the process's pipe.
+    private void Recall(WorkerSlot slot)
+    {
+        if (slot.IsRecalled || slot.Calls.Count <= limits.Threads) return;
+        slot.IsRecalled = true;
+        slot.Worker.Recall();
     }
 
     private void End(WorkerSlot slot)
@@ -569,9 +579,7 @@ internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsy
                 }
 
                 // Calls that are queued behind slow calls move to another process.
-                if (slot.IsRecalled || slot.Calls.Count <= limits.Threads || !areAllSlow) continue;
-                slot.IsRecalled = true;
-                slot.Worker.Recall();
+                if (areAllSlow) Recall(slot);
             }
 
             if (Since(memorySeenAt) >= MemoryEvery) CheckMemory();

@@ -327,6 +327,22 @@ public sealed partial class WorkerGroupTests : IAsyncLifetime
     }
 
     [Fact]
+    public void A_retired_group_takes_back_the_call_in_the_pipe()
+    {
+        Start(processes: 1, threads: 1);
+        Call("a", "b", "c", "d", "e", "f");
+        workers[0].Ready();
+        Pass(TimeSpan.FromMilliseconds(20));
+        workers[0].Complete("a");
+        workers[0].Calls.ShouldBe(["b", "c"]);
+        group!.Retire();
+        workers[0].GiveBack(running: 1);
+        workers[0].Complete("b");
+        outcomes[^2..].ShouldBe(["c: Deferred", "b: Result"]);
+        workers[0].HasEnd.ShouldBeTrue();
+    }
+
+    [Fact]
     public void A_retired_group_does_not_replace_a_process_that_dies()
     {
         Start(processes: 1, threads: 2);
