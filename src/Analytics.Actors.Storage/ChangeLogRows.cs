@@ -7,7 +7,7 @@ namespace Analytics.Actors.Storage;
 
 /// <summary>
 /// Reads and writes the table <c>change_log</c>. Most rows of a checkpoint are replaced or deleted within seconds, and PostgreSQL writes every version
-/// to its WAL. A small checkpoint is therefore appended to its shard's log as one compressed row. A later commit compacts the log: it writes the net
+/// to its WAL. A checkpoint is therefore appended to its shard's log as one compressed row. A later commit compacts the log: it writes the net
 /// changes to the tables <c>entity</c>, <c>mark</c> and <c>outbox</c>, and deletes the log.
 /// </summary>
 /// <remarks>A shard's state is the content of those tables and of <c>shard.state</c>, with the log applied. <c>shard.log_epoch</c> is null exactly if

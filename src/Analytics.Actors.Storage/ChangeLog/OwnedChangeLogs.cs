@@ -97,7 +97,7 @@ internal sealed class OwnedChangeLogs(ChangeLogLimits limits) : IDisposable
         var bytes = ShardChanges.BytesOf(checkpoint);
         var isLarge = checkpoint.Entities.Count > limits.LargeEntities || bytes > limits.LargeBytes;
         if (bytes > limits.CheckpointBytes || (isLarge && !log.Recent.AreRewrittenBy(checkpoint))) return false;
-        var changedBytesMax = Math.Max(limits.ChangedBytes, ChangedPerCheckpoint * log.Changes.LargestBytes);
+        var changedBytesMax = Math.Max(limits.ChangedBytes, Math.Min(limits.CheckpointBytes, ChangedPerCheckpoint * log.Changes.LargestBytes));
         var hasCapacity = log.Encoder is { } encoder
             ? log.Changes.Count < factor * limits.Checkpoints && log.Changes.Bytes < factor * changedBytesMax
                 && encoder.InputBytes < factor * limits.InputBytes
