@@ -18,7 +18,8 @@ internal sealed class DatabaseMeter(string url, IBenchProgress progress) : IAsyn
             unnest((string_to_array(split_part(pg_read_file('/proc/' || pid || '/stat', 0, 4096, true), ') ', 2), ' '))[12:15]) AS ticks
         """;
 
-    private readonly NpgsqlDataSource database = NpgsqlDataSource.Create(url);
+    // Reading the WAL of a long burst can take minutes.
+    private readonly NpgsqlDataSource database = NpgsqlDataSource.Create(new NpgsqlConnectionStringBuilder(url) { CommandTimeout = 0 });
 
     public async Task<DatabaseUsage> MeasureAsync(Func<Task> work, CancellationToken cancellation)
     {
