@@ -11,6 +11,9 @@ namespace Analytics.Actors.Storage;
 /// </summary>
 internal sealed class PatchWriter
 {
+    // The base of a smaller window is read only once per log, because further reads would cost more than one write.
+    private const int RereadBytesMin = 2_048;
+
     private readonly StoreSession session;
     private readonly List<(ShardId Shard, EntityState Entity)> found = [];
     private readonly bool[] hasCandidates;
@@ -26,7 +29,7 @@ internal sealed class PatchWriter
             row => (row.Shard(0), new EntityState((EntityKind)row.Integer(1), row.Key(2), row.Blob(3))), found);
         foreach (var (checkpoint, log, _) in writes.Where((_, index) => hasCandidates[index]))
         {
-            foreach (var entity in checkpoint.Entities.Where(entity => PatchRows.IsCandidate(entity) && log!.Changes.Find(entity.Kind, entity.Key) is null))
+            foreach (var entity in checkpoint.Entities.Where(entity => PatchRows.IsCandidate(entity) && NeedsStoredBase(entity, log!.Changes)))
                 read.Add(checkpoint.Shard.Value, (int)entity.Kind, SqlValue.Key(entity.Key));
         }
     }
@@ -50,6 +53,11 @@ internal sealed class PatchWriter
                 entity, (log!.Changes.Find(entity.Kind, entity.Key) ?? bases.GetValueOrDefault((checkpoint.Shard, entity.Kind, entity.Key)))?.State);
         }
     }
+
+    // If the log already has a patch for a small window, the read is skipped. The window is then logged whole, and becomes the base of later patches.
+    private static bool NeedsStoredBase(EntityState entity, ShardChanges logged) =>
+        logged.Find(entity.Kind, entity.Key) is null
+        && (entity.State!.Length >= RereadBytesMin || logged.Find(PatchRows.PatchKindOf(entity.Kind), entity.Key) is null);
 
     private static bool HasCandidates(PlannedWrite write)
     {

@@ -270,6 +270,24 @@ public sealed class ChangeLogTests(PostgreSqlServer server) : IClassFixture<Post
         ((await store.ReadEntitiesAsync(Zero, kind, ["a"], default)).SingleOrDefault()?.State).ShouldBe(next.State);
     }
 
+    [Theory]
+    [InlineData(1_000, 2)]
+    [InlineData(4_000, 0)]
+    public async Task A_window_that_keeps_changing_gets_its_base_into_the_log_unless_it_is_large(int bytes, byte baseVersion)
+    {
+        var store = await OpenAsync();
+        byte[] Window(byte version) => [version, .. LargeWindow(0)[1..bytes]];
+        var epoch = (await store.TakeOverAsync(Zero, "node", default)).Epoch;
+        await store.CommitAsync([Empty(Zero, epoch, 1) with { Entities = [new(EntityKind.Window, "a", Window(0))], Release = true }], default);
+        epoch = (await store.TakeOverAsync(Zero, "node", default)).Epoch;
+        for (byte version = 1; version <= 4; version++)
+            await store.CommitAsync([Empty(Zero, epoch, version + 1) with { Entities = [new(EntityKind.Window, "a", Window(version))] }], default);
+        await store.CommitAsync([Empty(Zero, epoch, 6) with { Release = true }], default);
+
+        (await RunAsync($"SELECT get_byte(state, 0) FROM entity WHERE kind = {(int)EntityKind.Window}")).ShouldBe(baseVersion);
+        (await store.ReadEntitiesAsync(Zero, EntityKind.Window, ["a"], default)).Single().State.ShouldBe(Window(4));
+    }
+
     [Fact]
     public async Task The_previous_release_cannot_take_over_a_shard_with_patches()
     {
