@@ -39,14 +39,15 @@ internal sealed class OutcomeStatuses(
     /// <summary>Returns the response to each request, in order.</summary>
     public List<OutcomeStatus> Find(IReadOnlyList<(int From, OutcomeStatusRequest Request)> requests, long nowMs)
     {
-        var pending = FindPending(requests.Select(asked => KeyOf(asked.Request)), nowMs);
+        var pending = FindPending(requests.Select(asked => asked.Request).Where(request => !IsUnread(request, nowMs)).Select(KeyOf), nowMs);
         Dictionary<int, HashSet<BatchKey>?> unacknowledged = [];
         List<OutcomeStatus> statuses = [];
         foreach (var (from, request) in requests)
         {
-            var (count, wait) = pending[KeyOf(request)];
+            var isSearched = pending.TryGetValue(KeyOf(request), out var found);
+            var (count, wait) = isSearched ? found : (0, new CallWait(OutcomeDelay.Unread, 0, request.Module));
             // The batch may end on this response, so the response must account for every outcome.
-            if (count < request.Outstanding && (count == 0 || wait.OwnMs >= Batch.StragglerMinMs))
+            if (isSearched && count < request.Outstanding && (count == 0 || wait.OwnMs >= Batch.StragglerMinMs))
             {
                 if (!unacknowledged.TryGetValue(from, out var sent)) unacknowledged.Add(from, sent = UnacknowledgedBy(from));
                 var isSending = HasQueuedOutcomes(request) || sent?.Contains(KeyOf(request)) != false;
@@ -83,6 +84,12 @@ internal sealed class OutcomeStatuses(
 
     private static BatchKey KeyOf(OutcomeStatusRequest request) => new(request.Module, request.BatchId);
 
+    // In a burst, the faster shards keep asking about records that this shard has not read. These requests need no search, but still mark their record
+    // as awaited.
+    private bool IsUnread(OutcomeStatusRequest request, long nowMs) =>
+        !settings.IsKeyed(request.Topic) && settings.Pipeline.Modules.TryGetValue(request.Module, out var module) && module.Batch.Kind == BatchKind.Record
+        && DelayOfRecords(request, nowMs) == OutcomeDelay.Unread;
+
     private bool ExtendsDeadline(OutcomeStatusRequest request, in CallWait wait, long nowMs)
     {
         if (wait.Delay == OutcomeDelay.Skipped || !settings.Pipeline.Modules.TryGetValue(request.Module, out var module)) return false;
@@ -96,6 +103,7 @@ internal sealed class OutcomeStatuses(
     {
         Dictionary<BatchKey, (int Count, CallWait Wait)> found = [];
         foreach (var key in keys) found[key] = default;
+        if (found.Count == 0) return found;
         var forInput = IsBlocked ? OutcomeDelay.Stalled : OutcomeDelay.Input;
         void Add(BatchKey key, in CallWait wait)
         {
