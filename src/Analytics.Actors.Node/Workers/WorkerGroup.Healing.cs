@@ -19,7 +19,7 @@ internal sealed partial class WorkerGroup
             // Without a process, or while one starts, the next calls get a new process anyway.
             if (slots.Count == 0 || slots.Exists(slot => !slot.IsReady || slot.TrialCalls is not null) || !renewal.TryBegin()) return;
             Begin(Renewal.TrialCalls);
-            StartTimer();
+            ScheduleCheck();
         }
     }
 

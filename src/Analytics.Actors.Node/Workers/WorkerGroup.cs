@@ -32,7 +32,8 @@ internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsy
     // An external kill is not the call's fault, but the system does not always report that memory ran out.
     private const int MaxKills = 5;
 
-    private static readonly TimeSpan CheckEvery = TimeSpan.FromMilliseconds(20);
+    // Each check wakes two threads, so it costs about as much as a call.
+    private static readonly TimeSpan CheckMin = TimeSpan.FromMilliseconds(20), CheckMax = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan MemoryEvery = TimeSpan.FromSeconds(1);
 
     // Starting a process costs as much as many calls, so a backlog must last this long first.
@@ -70,12 +71,12 @@ internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsy
     private uint lastNumber;
     private long memorySeenAt;
     private long? behindSince;
+    private (long Since, TimeSpan Delay)? nextCheck;
     private LoadedCode? code;
     private string? failure;
     private bool isLoadFailure;
     private int failures;
     private long pausedAt;
-    private bool isTimerRunning;
     private bool isProbed;
     private bool isRetired;
     private bool isClosed;
@@ -173,7 +174,7 @@ internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsy
         lock (gate)
         {
             if (slots.Count == 0 && !loaded.Task.IsCompleted) Begin();
-            if (slots.Exists(NeedsTimer)) StartTimer();
+            ScheduleCheck();
         }
 
         return loaded.Task;
@@ -467,15 +468,32 @@ internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsy
         if (Backlog == 0) behindSince = null;
         else Grow();
         if (Backlog == 0 && isRetired) slots.ForEach(Drain);
-        // The timer stays off for an idle module.
-        if (Backlog > 0 || slots.Exists(NeedsTimer)) StartTimer();
+        ScheduleCheck();
     }
 
-    private void StartTimer()
+    // The timer stays off for an idle module.
+    private void ScheduleCheck()
     {
-        if (isTimerRunning || isClosed || limits.Terminal is not null) return;
-        isTimerRunning = true;
-        timer.Change(CheckEvery, CheckEvery);
+        if (isClosed || limits.Terminal is not null || (Backlog == 0 && !slots.Exists(NeedsTimer))) return;
+        var delay = UntilCheck();
+        if (nextCheck is var (since, planned) && planned - Since(since) <= delay) return;
+        nextCheck = (time.GetTimestamp(), delay);
+        timer.Change(delay, Timeout.InfiniteTimeSpan);
+    }
+
+    // Unless processes start or stop, only the timeout or the slowness of a process's oldest call must be detected on time.
+    private TimeSpan UntilCheck()
+    {
+        if (Backlog > 0 && slots.Count < limits.Processes) return CheckMin;
+        var ticks = CheckMax.Ticks;
+        foreach (var slot in slots)
+        {
+            if (!IsOpen(slot)) return CheckMin;
+            if (slot.Calls.Count > 0) ticks = Math.Min(ticks, -slot.Calls[0].Overdue(time).Ticks);
+            if (slot.Calls.Count > limits.Threads) ticks = Math.Min(ticks, (SlowAfter - slot.Calls[0].Elapsed(time)).Ticks);
+        }
+
+        return TimeSpan.FromTicks(Math.Max(ticks, CheckMin.Ticks));
     }
 
     private static bool IsOpen(WorkerSlot slot) =>
@@ -566,6 +584,7 @@ internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsy
         lock (gate)
         {
             if (isClosed) return;
+            nextCheck = null;
             foreach (var slot in slots)
             {
                 if (!slot.IsReady && slot.Reason is null && Since(slot.BegunAt) >= StartLimit)
@@ -584,9 +603,6 @@ internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsy
 
             if (Since(memorySeenAt) >= MemoryEvery) CheckMemory();
             Dispatch();
-            if (Backlog > 0 || slots.Exists(NeedsTimer)) return;
-            isTimerRunning = false;
-            timer.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         }
     }
 
