@@ -11,8 +11,8 @@ namespace Analytics.Actors.Storage;
 /// </summary>
 internal sealed class PatchWriter
 {
-    // The base of a smaller window is read only once per log, because further reads would cost more than one write.
-    private const int RereadBytesMin = 2_048;
+    // The checkpoints of a burst keep changing the same windows. Reading the base of a small one each time would cost more than writing it once.
+    private const int BurstEntitiesMin = 100, RereadBytesMin = 2_048;
 
     private readonly StoreSession session;
     private readonly List<(ShardId Shard, EntityState Entity)> found = [];
@@ -29,8 +29,8 @@ internal sealed class PatchWriter
             row => (row.Shard(0), new EntityState((EntityKind)row.Integer(1), row.Key(2), row.Blob(3))), found);
         foreach (var (checkpoint, log, _) in writes.Where((_, index) => hasCandidates[index]))
         {
-            foreach (var entity in checkpoint.Entities.Where(entity => PatchRows.IsCandidate(entity) && NeedsStoredBase(entity, log!.Changes)))
-                read.Add(checkpoint.Shard.Value, (int)entity.Kind, SqlValue.Key(entity.Key));
+            foreach (var entity in checkpoint.Entities.Where(entity => PatchRows.IsCandidate(entity) && log!.Changes.Find(entity.Kind, entity.Key) is null))
+                if (!ReplacesBase(entity, checkpoint, log!.Changes)) read.Add(checkpoint.Shard.Value, (int)entity.Kind, SqlValue.Key(entity.Key));
         }
     }
 
@@ -54,10 +54,10 @@ internal sealed class PatchWriter
         }
     }
 
-    // If the log already has a patch for a small window, the read is skipped. The window is then logged whole, and becomes the base of later patches.
-    private static bool NeedsStoredBase(EntityState entity, ShardChanges logged) =>
-        logged.Find(entity.Kind, entity.Key) is null
-        && (entity.State!.Length >= RereadBytesMin || logged.Find(PatchRows.PatchKindOf(entity.Kind), entity.Key) is null);
+    /// <summary>Returns true if a burst changes a small window whose log has a patch but no base. The window then becomes the base of later patches.</summary>
+    public static bool ReplacesBase(EntityState entity, ShardCheckpoint checkpoint, ShardChanges logged) =>
+        checkpoint.Entities.Count >= BurstEntitiesMin && entity.State!.Length < RereadBytesMin && logged.Find(entity.Kind, entity.Key) is null
+        && logged.Find(PatchRows.PatchKindOf(entity.Kind), entity.Key) is not null;
 
     private static bool HasCandidates(PlannedWrite write)
     {

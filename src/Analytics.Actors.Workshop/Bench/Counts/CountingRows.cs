@@ -2,6 +2,7 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Storage;
 using Analytics.Actors.Storage.ChangeLog;
 using Analytics.Actors.Storage.Patches;
 
@@ -44,7 +45,7 @@ internal sealed class CountingRows
         {
             CheckpointedBytes += checkpoint.ShardState.Length + checkpoint.Entities.Sum(entity => entity.State?.Length ?? 0);
             logs.TryAdd(checkpoint.Shard, new ShardChanges());
-            logs[checkpoint.Shard].Add(checkpoint with { Entities = [.. checkpoint.Entities.Select(entity => ChooseRow(checkpoint.Shard, entity))] });
+            logs[checkpoint.Shard].Add(checkpoint with { Entities = [.. checkpoint.Entities.Select(entity => ChooseRow(checkpoint, entity))] });
         }
 
         uncounted.Clear();
@@ -57,9 +58,11 @@ internal sealed class CountingRows
     private IEnumerable<EntityState> Find(ShardId shard, EntityKind kind, IReadOnlyList<string> keys) =>
         keys.Select(key => entities.GetValueOrDefault((shard, kind, key))).OfType<EntityState>().Where(entity => entity.State is not null);
 
-    private EntityState ChooseRow(ShardId shard, EntityState entity)
+    private EntityState ChooseRow(ShardCheckpoint checkpoint, EntityState entity)
     {
-        var row = PatchRows.IsCandidate(entity) ? PatchRows.Choose(entity, bases.GetValueOrDefault((shard, entity.Kind, entity.Key))) : entity;
+        var shard = checkpoint.Shard;
+        var row = PatchRows.IsCandidate(entity) && !PatchWriter.ReplacesBase(entity, checkpoint, logs[shard])
+            ? PatchRows.Choose(entity, bases.GetValueOrDefault((shard, entity.Kind, entity.Key))) : entity;
         if (!PatchRows.IsPatch(row.Kind)) bases[(shard, row.Kind, row.Key)] = row.State;
         return row;
     }

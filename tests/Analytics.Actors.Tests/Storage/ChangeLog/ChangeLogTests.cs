@@ -271,9 +271,10 @@ public sealed class ChangeLogTests(PostgreSqlServer server) : IClassFixture<Post
     }
 
     [Theory]
-    [InlineData(1_000, 2)]
-    [InlineData(4_000, 0)]
-    public async Task A_window_that_keeps_changing_gets_its_base_into_the_log_unless_it_is_large(int bytes, byte baseVersion)
+    [InlineData(1_000, 200, 2)]
+    [InlineData(1_000, 5, 0)]
+    [InlineData(4_000, 200, 0)]
+    public async Task A_small_window_that_a_burst_keeps_changing_gets_its_base_into_the_log(int bytes, int others, byte baseVersion)
     {
         var store = await OpenAsync();
         byte[] Window(byte version) => [version, .. LargeWindow(0)[1..bytes]];
@@ -281,10 +282,14 @@ public sealed class ChangeLogTests(PostgreSqlServer server) : IClassFixture<Post
         await store.CommitAsync([Empty(Zero, epoch, 1) with { Entities = [new(EntityKind.Window, "a", Window(0))], Release = true }], default);
         epoch = (await store.TakeOverAsync(Zero, "node", default)).Epoch;
         for (byte version = 1; version <= 4; version++)
-            await store.CommitAsync([Empty(Zero, epoch, version + 1) with { Entities = [new(EntityKind.Window, "a", Window(version))] }], default);
+        {
+            List<EntityState> entities = [new(EntityKind.Window, "a", Window(version)), .. Windows(0, others, 1)];
+            await store.CommitAsync([Empty(Zero, epoch, version + 1) with { Entities = entities }], default);
+        }
+
         await store.CommitAsync([Empty(Zero, epoch, 6) with { Release = true }], default);
 
-        (await RunAsync($"SELECT get_byte(state, 0) FROM entity WHERE kind = {(int)EntityKind.Window}")).ShouldBe(baseVersion);
+        (await RunAsync($"SELECT get_byte(state, 0) FROM entity WHERE length(state) = {bytes}")).ShouldBe(baseVersion);
         (await store.ReadEntitiesAsync(Zero, EntityKind.Window, ["a"], default)).Single().State.ShouldBe(Window(4));
     }
 
