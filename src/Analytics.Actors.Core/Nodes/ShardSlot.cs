@@ -52,10 +52,10 @@ internal sealed class ShardSlot(ShardId id)
     /// <inheritdoc cref="Shard.NeedsPromptCommit"/>
     public bool NeedsPromptCommit { get; private set; }
 
-    /// <summary>When the shard last processed a backlog, in ms; 0 if it never has.</summary>
+    /// <summary>When the shard last processed a backlog or a burst, in ms; or 0.</summary>
     public long LastBacklogMs { get; private set; }
 
-    /// <summary>When the shard last processed live data, in ms; 0 if it never has.</summary>
+    /// <summary>When the shard last processed live data outside a burst, in ms; or 0.</summary>
     public long LastLiveMs { get; private set; }
 
     /// <summary>True if the shard's turn is over. The next turn is due immediately, but starts only with <see cref="TimePassed"/>.</summary>
@@ -74,8 +74,8 @@ internal sealed class ShardSlot(ShardId id)
         LastBacklogMs = LastLiveMs = 0;
         foreach (var clock in Shard?.Outputs.Clocks.All ?? [])
         {
-            LastBacklogMs = Math.Max(LastBacklogMs, clock.BehindMs);
-            LastLiveMs = Math.Max(LastLiveMs, clock.LiveMs);
+            LastBacklogMs = Math.Max(LastBacklogMs, clock.LastBehindMs);
+            LastLiveMs = Math.Max(LastLiveMs, clock.LastLiveMs);
         }
     }
 }

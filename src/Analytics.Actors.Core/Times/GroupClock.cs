@@ -54,10 +54,10 @@ internal sealed class GroupClock(int index, long offlineRealTimeMs = 0)
     public long BacklogMs { get; private set; }
 
     /// <summary>The node's time at which the group last worked on a backlog, or on a burst of live records that it cannot keep up with; or 0.</summary>
-    public long BehindMs => Math.Max(BacklogMs, burstMs);
+    public long LastBehindMs => Math.Max(BacklogMs, burstMs);
 
     /// <summary>The time of the last change that a live record or timer has made outside a burst, or 0.</summary>
-    public long LiveMs => IsLagging || StoredMs - burstMs <= BurstAfterMs ? 0 : StoredMs;
+    public long LastLiveMs => IsLagging || StoredMs - burstMs <= BurstAfterMs ? 0 : StoredMs;
 
     /// <summary>The clock's time at the first record of the current backlog, or 0 if there is no backlog.</summary>
     public long BacklogFromMs { get; private set; }
