@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Routing;
@@ -12,8 +13,12 @@ namespace Analytics.Actors.Core.Batches;
 /// <remarks>At a deadline, the batch asks for its outcomes, and the shard commits them before it responds.</remarks>
 internal sealed class OutcomeLinger(ShardSettings settings, ShardOutputs outputs)
 {
-    // Only the batch's shard knows when "completeAt" is reached, so an outcome for such a batch waits for at most this fraction of the batch's age.
-    private const int AgeDivisor = 4;
+    // Only the batch's shard knows when "completeAt" is reached, so an outcome for such a batch waits for at most this fraction of the time
+    // between now and the batch's earliest end.
+    private const int DistanceDivisor = 4;
+
+    // More outcomes might not fit into a channel at once, and the response to a deadline would overtake them.
+    private const int LingerBytesMax = MessageSender.InFlightBytesMax / 2;
 
     private readonly Dictionary<Key, Calls> batches = [];
 
@@ -72,8 +77,9 @@ internal sealed class OutcomeLinger(ShardSettings settings, ShardOutputs outputs
     private long LingerMsOf(in Calls calls, long nowMs) => calls.Settings switch
     {
         null => 0,
+        _ when outputs.ForwardedBytes > LingerBytesMax => 0,
         { CompleteAt: null } => settings.LingerMs,
-        _ => Math.Min(settings.LingerMs, Math.Abs(Math.Max(calls.ReadMs, calls.ClosesMs) - nowMs) / AgeDivisor),
+        _ => Math.Min(settings.LingerMs, Math.Abs(Math.Max(calls.ReadMs, calls.ClosesMs) - nowMs) / DistanceDivisor),
     };
 
     private ref Calls CallsOf(string module, in PendingBatch batch, long readMs)
@@ -106,7 +112,7 @@ internal sealed class OutcomeLinger(ShardSettings settings, ShardOutputs outputs
         /// <summary>Null if the module was removed.</summary>
         public BatchConfiguration? Settings;
 
-        /// <summary>The earliest time at which the batch can end. An idle window closes before its watermark.</summary>
+        /// <summary>An estimate of the earliest time at which the batch can end. An idle window closes before its watermark.</summary>
         public readonly long ClosesMs => Math.Min(WatermarkMs, ReadMs + (Settings?.DeadlineMs ?? 0));
     }
 }

@@ -10,8 +10,8 @@ namespace Analytics.Actors.Core.Checkpoints;
 /// <param name="lingerMs">How long a receiver may delay an acknowledgement that this sender does not need yet.</param>
 internal sealed class MessageSender(long lingerMs = 0)
 {
-    // Limit of in-flight bytes per channel. One entry may exceed it.
-    private const int InFlightBytesMax = 256 * 1024;
+    /// <summary>The limit of in-flight bytes per channel. One entry may exceed it.</summary>
+    public const int InFlightBytesMax = 256 * 1024;
 
     // Resends can start early because the receiver is normally close. A receiver that is being taken over requests a resend when it is
     // ready.

@@ -68,9 +68,10 @@ internal sealed class OutcomeStatuses(
     /// <summary>Returns true if outcomes of the batch wait for the next checkpoint.</summary>
     public bool HasQueuedOutcomes(OutcomeStatusRequest request) => outputs.HasQueuedOutcomes(request.Module, request.BatchId);
 
+    /// <summary>Returns true if the response may end its batch. The response to the last round before a deadline can arrive after that deadline.</summary>
     public bool MayEndAtDeadline(OutcomeStatusRequest request, OutcomeStatus status) =>
         !status.ExtendsDeadline && settings.Pipeline.Modules.TryGetValue(request.Module, out var module) && module.Batch.HasDeadline
-        && request.AgeMs >= module.Batch.DeadlineMs;
+        && request.AgeMs + BatchWait.RoundMs >= settings.BatchOf(module, request.Topic).DeadlineMs;
 
     /// <summary>Returns true if an outage or a backlog in this shard concerns a batch of this age.</summary>
     public bool IsCatchingUp(ModuleConfiguration module, long ageMs, long nowMs) =>

@@ -3,7 +3,7 @@ using Analytics.Actors.Core.Protocol;
 namespace Analytics.Actors.Core.Shards.Waits;
 
 /// <summary>Sends the requests of a shard's overdue batches, and responds to the requests of all shards, including its own.</summary>
-/// <remarks>Invariant: a response that ends a batch at its deadline follows the outcomes that were ready before it.</remarks>
+/// <remarks>Invariant: a response that ends a batch at its deadline is sent only after the commit of the outcomes that were ready before it.</remarks>
 internal sealed class StatusExchange(ShardId own, OutcomeStatuses statuses, ShardMessages messages)
 {
     private const int ItemsPerMessage = 250;
@@ -11,7 +11,7 @@ internal sealed class StatusExchange(ShardId own, OutcomeStatuses statuses, Shar
     // The requests that arrive during a pause share one search. A repeated request replaces the earlier one.
     private readonly Dictionary<(int From, long Wait), OutcomeStatusRequest> requests = [];
 
-    // The responses that wait for the commit of a checkpoint, with its number. A repeated request does not prolong that wait.
+    // The held responses, each with the number of the checkpoint that must commit first. A repeated request does not prolong that wait.
     private readonly Dictionary<(int To, long Wait), (OutcomeStatus Status, long Number)> held = [];
     private readonly Dictionary<int, ShardMessage> filling = [];
     private readonly List<ShardMessage> outgoing = [];
@@ -19,7 +19,7 @@ internal sealed class StatusExchange(ShardId own, OutcomeStatuses statuses, Shar
 
     public long? NextDueMs => requests.Count > 0 && statuses.IsReady ? pausedUntilMs : null;
 
-    /// <summary>The number of the last checkpoint that a response has needed.</summary>
+    /// <summary>The highest checkpoint number that a response has waited for.</summary>
     public long AwaitedNumber { get; private set; }
 
     public void Ask(int shard, OutcomeStatusRequest request)
@@ -38,9 +38,9 @@ internal sealed class StatusExchange(ShardId own, OutcomeStatuses statuses, Shar
         pausedUntilMs = nowMs + statuses.PauseMs;
         foreach (var ((from, request), status) in taken.Zip(statuses.Find(taken, nowMs)))
         {
-            var number = statuses.MayEndAtDeadline(request, status) ? takenNumber + (statuses.HasQueuedOutcomes(request) ? 1 : 0) : 0;
+            var number = takenNumber + (statuses.HasQueuedOutcomes(request) ? 1 : 0);
             if (from == own.Value) receive(from, status, nowMs);
-            else if (number <= committedNumber) MessageTo(from).Statuses.Add(status);
+            else if (number <= committedNumber || !statuses.MayEndAtDeadline(request, status)) MessageTo(from).Statuses.Add(status);
             else if (held.TryAdd((from, request.Wait), (status, number))) AwaitedNumber = Math.Max(AwaitedNumber, number);
         }
     }

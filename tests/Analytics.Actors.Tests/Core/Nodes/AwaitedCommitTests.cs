@@ -55,6 +55,7 @@ public class AwaitedCommitTests
     [InlineData(300)]
     [InlineData(1_005)]
     [InlineData(2_700)]
+    [InlineData(5_701)]
     public void A_deadline_includes_the_results_that_were_ready(int deadlineMs)
     {
         var node = RunBatch($$"""{ "deadline": "{{deadlineMs}}ms" }""");
@@ -78,6 +79,17 @@ public class AwaitedCommitTests
         node.Run(6_000);
 
         node.Uploads[0].Results.ShouldBeGreaterThanOrEqualTo(node.Returns.Count(call => call.AtMs < node.Uploads[0].AtMs - PromptMs));
+    }
+
+    [Fact]
+    public void A_deadline_includes_more_ready_results_than_a_channel_carries_at_once()
+    {
+        var large = CoreNode.Result($$"""{"text":"{{new string('x', 4_000)}}"}""");
+        var node = new TimedExecutors(OneModule(""" "batch": { "deadline": "900ms" } """), executors: 2, shards: 2) { Module = _ => (8, large) };
+        node.Produce(0, stations: 400);
+        node.Run(1_200);
+
+        node.Uploads.Sum(upload => upload.Results).ShouldBeGreaterThanOrEqualTo(node.Returns.Count(call => call.AtMs < 900));
     }
 
     [Fact]
