@@ -20,6 +20,8 @@ internal sealed class ScaleOutScenario : IBenchScenario
     public async Task<IReadOnlyList<BenchFigure>> RunAsync(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
         var cases = ScaleOutCase.Select(options).ToLookup(one => one.IsMainJob);
+        if (cases.Contains(true) && options.PostgreSqlUrl is not null)
+            progress.Report("The rows and the WAL of the main job end with the last upload. They are too low for a run of less than a minute.");
         var main = await MeasureAsync(cases[true], options, MainJobFigures, async one =>
         {
             var run = await MainJobRun.MeasureAsync(one, options, progress, cancellation).ConfigureAwait(false);
