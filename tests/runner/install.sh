@@ -19,6 +19,8 @@ install_kafka() { # install_kafka [OPTION]...: takes the options of get-kafka.sh
 install_for_long_tests() {
   install_components
   install_kafka --current
+  python3 -c 'import pandas' 2>/dev/null || /usr/bin/python3 -c 'import pandas' 2>/dev/null || (install_packages python3-pandas) \
+    || echo "The pandas tests will be skipped." >&2
   (require_command ip iproute2) || echo "The tests with network namespaces will be skipped." >&2
   [ -x /usr/sbin/pgbouncer ] || require_command pgbouncer pgbouncer
   # Background steps install further packages, and cannot ask for a password.
