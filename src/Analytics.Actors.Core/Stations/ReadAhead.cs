@@ -53,9 +53,6 @@ internal sealed class ReadAhead
     // The modules are checked after each portion of calls. A module counts for several portions, because records of different modules may alternate.
     private const int PortionCallsMax = 32, RememberedPortions = 8;
 
-    // Short calls reach the workers and return in groups, and each group costs several thread switches.
-    private const int FastFactor = 4;
-
     private readonly List<(RunningCalls Module, long Portion)> modules = [];
     private int calls, portionCalls = PortionCallsMax;
     private long portion;
@@ -96,11 +93,7 @@ internal sealed class ReadAhead
     private bool AreAllBusy(bool isBacklog, long nowMs)
     {
         foreach (var (module, _) in modules)
-        {
-            var isFast = module.IsFast(nowMs);
-            if (!(isBacklog || isFast) || module.Count / (IsBehind ? 2 : 1) / (isFast ? FastFactor : 1) < module.BusyCount) return false;
-        }
-
+            if (module.Count / (IsBehind ? 2 : 1) < module.BusyCount || !(isBacklog || module.IsFast(nowMs))) return false;
         return true;
     }
 }

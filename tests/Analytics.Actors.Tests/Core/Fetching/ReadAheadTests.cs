@@ -12,8 +12,10 @@ public class ReadAheadTests
 {
     private const int Busy = 4, Records = 400;
 
-    [Fact]
-    public void A_backlog_is_read_only_as_far_as_keeps_the_module_busy()
+    [Theory]
+    [InlineData(10)]
+    [InlineData(20_000)]
+    public void A_backlog_is_read_only_as_far_as_keeps_the_module_busy(long durationUs)
     {
         var node = Backlog(OneModule("\"coalesce\": \"every\""), stations: 20);
 
@@ -21,7 +23,7 @@ public class ReadAheadTests
         {
             // At first, the shard reads on while it loads the stations.
             if (ended >= Records / 2) node.Shard.Calls.OfStations.Count().ShouldBeInRange(Math.Min(Busy, Records - ended), 2 * Busy);
-            node.Complete("m", node.WaitingCalls[0].Station, Result("{}"));
+            node.Complete("m", node.WaitingCalls[0].Station, Result("{}") with { DurationUs = durationUs });
         }
 
         node.Uploads("m").Count.ShouldBe(Records);
