@@ -18,7 +18,7 @@ internal sealed class OutcomeLinger(ShardSettings settings, ShardOutputs outputs
     private const int DistanceDivisor = 4;
 
     // More outcomes might not fit into a channel at once, and the response to a deadline would overtake them.
-    private const int LingerBytesMax = MessageSender.InFlightBytesMax / 2;
+    private const int QueuedBytesMax = MessageSender.InFlightBytesMax / 2;
 
     private readonly Dictionary<Key, Calls> batches = [];
 
@@ -77,7 +77,7 @@ internal sealed class OutcomeLinger(ShardSettings settings, ShardOutputs outputs
     private long LingerMsOf(in Calls calls, long nowMs) => calls.Settings switch
     {
         null => 0,
-        _ when outputs.ForwardedBytes > LingerBytesMax => 0,
+        _ when outputs.ForwardedBytes > QueuedBytesMax => 0,
         { CompleteAt: null } => settings.LingerMs,
         _ => Math.Min(settings.LingerMs, Math.Abs(Math.Max(calls.ReadMs, calls.ClosesMs) - nowMs) / DistanceDivisor),
     };
