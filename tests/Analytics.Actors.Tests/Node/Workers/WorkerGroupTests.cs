@@ -14,7 +14,7 @@ public sealed partial class WorkerGroupTests : IAsyncLifetime
         "topics": ["T"], "callTimeout": "{{CallTimeout.TotalSeconds}}s"
         """)).Modules["m"];
 
-    private readonly FakeTimeProvider time = new();
+    private readonly CountingTime time = new();
     private readonly List<FakeWorker> workers = [];
     private readonly List<string> outcomes = [];
     private readonly List<string> warnings = [];
@@ -34,6 +34,19 @@ public sealed partial class WorkerGroupTests : IAsyncLifetime
         workers[0].Complete("a");
         workers[0].Calls.ShouldBe(["b", "c"]);
         outcomes.ShouldBe(["a: Result"]);
+    }
+
+    [Fact]
+    public void A_long_call_causes_few_checks_and_still_times_out_on_time()
+    {
+        Start(processes: 1, threads: 1);
+        Call("a");
+        workers[0].Ready();
+        Pass(CallTimeout - TimeSpan.FromMilliseconds(20));
+        outcomes.ShouldBeEmpty();
+        time.Callbacks.ShouldBeLessThan(150);
+        Pass(TimeSpan.FromMilliseconds(40));
+        outcomes.ShouldHaveSingleItem().ShouldStartWith("a: Timeout");
     }
 
     [Fact]
@@ -435,4 +448,12 @@ public sealed partial class WorkerGroupTests : IAsyncLifetime
     internal static ModuleInput Input(string station) =>
         new(station, 0, [],
             new DataQuality { AvailableTopics = [], MissingTopics = [], FailedTopics = [], TotalTopics = 0, AgeSeconds = [], Overwritten = [] });
+
+    private sealed class CountingTime : FakeTimeProvider
+    {
+        public int Callbacks { get; private set; }
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+            base.CreateTimer(callback + (_ => Callbacks++), state, dueTime, period);
+    }
 }
