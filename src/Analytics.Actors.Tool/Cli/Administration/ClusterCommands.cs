@@ -130,8 +130,8 @@ internal sealed class ClusterCommands(CliContext context)
                     : [Text(line["status"])]).Select(problem => (Node: Text(line["node"]), Problem: problem)));
         // A cause that all nodes share is one reason. Problems that make a node unhealthy come first, because they probably cause the
         // others.
-        var causes = GroupByCause(nodeProblems)
-            .ToLookup(reason => reason.Nodes.Any(node => statuses[node] == "unhealthy"), reason => reason.Text);
+        var causes = ProblemGroups.Group(nodeProblems, one => one.Problem)
+            .ToLookup(alike => alike.Any(one => statuses[one.Node] == "unhealthy"), alike => WithNodes(alike.Select(one => one.Node), alike[0].Problem));
         var outages = OutageView.Merge(lines.SelectMany(OutageView.In)).Select(outage => Visible(outage.Text));
         List<string> reasons = [.. causes[true], .. absent.Select(node => $"{node.Node}: {node.Why}"), .. outages, .. causes[false]];
 
@@ -142,15 +142,16 @@ internal sealed class ClusterCommands(CliContext context)
         var isExplained = absent.Count == 0
             && lines.Any(line => Text(line!["status"]) == "starting" || line["waits_for"] is not null || Text(line["store"]) == "failing");
         if (orphans.Count > 0 && !isExplained) reasons.Add($"Not running on any reachable node: {Shards(orphans, count)}.");
+        // The figures of a note count only its node, so only equal notes share a line.
+        var notes = lines.SelectMany(line => (line!["notes"] as JsonArray ?? []).Select(note => (Node: Text(line["node"]), Text: Text(note))))
+            .GroupBy(note => note.Text, note => note.Node, (text, authors) => WithNodes(authors, text));
         JsonArray Numbers(IEnumerable<int> numbers) => new([.. numbers.Select(number => (JsonNode)number)]);
         return new JsonObject
         {
             ["healthy"] = reasons.Count == 0,
             ["reasons"] = new JsonArray([.. reasons.Select(reason => (JsonNode)reason)]),
             ["notes"] = new JsonArray(
-                [.. GroupByCause(lines.SelectMany(line => (line!["notes"] as JsonArray ?? []).Select(note => (Node: Text(line["node"]), Text: Text(note)))))
-                    .Select(note => note.Text).Concat(NodeHealth.DifferentVersions(lines.Select(line => (Text(line!["node"]), line))))
-                    .Select(note => (JsonNode)note)]),
+                [.. notes.Concat(NodeHealth.DifferentVersions(lines.Select(line => (Text(line!["node"]), line)))).Select(note => (JsonNode)note)]),
             ["nodes"] = new JsonObject(nodes.CountBy(node => Text(node!["state"])).Select(state => KeyValuePair.Create(state.Key, (JsonNode?)state.Value))),
             ["members"] = new JsonObject(
                 nodes.Where(node => node!["member"] is not null).CountBy(node => Text(node!["member"]))
@@ -194,15 +195,7 @@ internal sealed class ClusterCommands(CliContext context)
                 + $"If it will not return, run \"analytics cluster down {Text(node["node"])}\"."
         : IsUnreachable(node) ? $"Other nodes cannot reach this node at {node["member_address"]}." : null;
 
-    // A message about stations counts only those of its node, so it must not stand for the messages of other nodes.
-    private static IEnumerable<(IReadOnlyList<string> Nodes, string Text)> GroupByCause(IEnumerable<(string Node, string Text)> messages) =>
-        ProblemGroups.Group(messages, one => one.Text)
-            .SelectMany(alike => alike.GroupBy(one => one.Text.Contains("Run: analytics station", StringComparison.Ordinal) ? one.Text : ""))
-            .Select(alike =>
-            {
-                IReadOnlyList<string> nodes = [.. alike.Select(one => one.Node).Distinct()];
-                return (nodes, $"{string.Join(", ", nodes)}: {alike.First().Text}");
-            });
+    private static string WithNodes(IEnumerable<string> nodes, string text) => $"{string.Join(", ", nodes.Distinct())}: {text}";
 
     private static string Shards(List<int> orphans, int count) =>
         orphans.Count == count ? $"all {count} shards"

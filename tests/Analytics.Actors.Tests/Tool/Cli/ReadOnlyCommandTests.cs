@@ -256,6 +256,19 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
         ]);
     }
 
+    [Fact]
+    public void Notes_with_different_figures_are_listed_per_node()
+    {
+        var status = Analytics.Actors.Tool.Cli.Administration.ClusterCommands.EvaluateHealth(
+            JsonNode.Parse("""
+            [{"node":"a","status":"healthy","shard_count":2,"shards":[0],"notes":["3 batches were split.","Topic T is missing."]},
+             {"node":"b","status":"healthy","shard_count":2,"shards":[1],"notes":["2 batches were split.","Topic T is missing."]}]
+            """)!.AsArray(),
+            JsonNode.Parse("""[{"node":"a","state":"running"},{"node":"b","state":"running"}]""")!.AsArray());
+        status["notes"]!.AsArray().Select(note => (string)note!)
+            .ShouldBe(["a: 3 batches were split.", "a, b: Topic T is missing.", "b: 2 batches were split."]);
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
