@@ -85,3 +85,9 @@ nav:
       - architecture.md
       - benchmarks.md
       - testing.md
+  - Internals:
+      - internals/checkpoints.md
+      - internals/ordering.md
+      - internals/calls.md
+      - internals/charging.md
+      - internals/code-map.md
