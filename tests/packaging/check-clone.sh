@@ -35,7 +35,7 @@ copies_data_files() { # even if a file is older than the program
 }
 
 runs_the_readme_example() (
-  cd "$clone" && has '"station_count":3' bash -o pipefail -c "$(grep -m 1 '^\./analytics ' README.md)"
+  cd "$clone" && PATH=$work/venv/bin:$PATH has '"station_count": 3' bash -o pipefail -c "$(grep -m 1 '^analytics trace ' README.md)"
 )
 
 mkdir "$work/path" "$work/empty" && cd "$work/empty" || exit 2
@@ -46,7 +46,7 @@ clone=$(echo "$work"/pip-req-build-*)
 rm -rf "$clone"/src/*/bin "$clone"/src/*/obj/*.*
 ln -s "$clone/analytics" "$work/path/analytics"
 check "run the demo of the clone through a symbolic link" has passed "$work/path/analytics" "${demo[@]}"
-check "run the first command of the README" runs_the_readme_example
+check "run the example of the README with that installation" runs_the_readme_example
 check "list the benchmarks of the clone" has shuffle "$work/path/analytics" bench --list
 check "the clone copies data files next to the program" copies_data_files
 check "shell completion in the clone" complete_by "$work/path/analytics"
