@@ -34,7 +34,7 @@ internal sealed class OwnedChangeLog : IDisposable
         Epoch = recovered.Epoch;
         number = recovered.CheckpointNumber;
         changes = stored;
-        NoteSequences(recovered.Outbox);
+        AdvanceSequences(recovered.Outbox);
     }
 
     public ShardId Shard { get; }
@@ -71,21 +71,43 @@ internal sealed class OwnedChangeLog : IDisposable
     /// </summary>
     public bool TryClaim(ShardCheckpoint checkpoint)
     {
-        lock (gate) return !isClaimed && !isDisposed && checkpoint.Epoch == Epoch && checkpoint.Number == number + 1 && (isClaimed = true);
+        lock (gate)
+        {
+            if (isClaimed || isDisposed) return false;
+            if (checkpoint.Epoch != Epoch || checkpoint.Number != number + 1) return false;
+            isClaimed = true;
+            return true;
+        }
     }
 
     /// <summary>
     /// Returns false if a table might reject one of the checkpoint's rows. Such a checkpoint goes to the tables directly, so that its own
     /// commit fails. In the log, the row would make every later compaction fail.
     /// </summary>
-    public bool Accepts(ShardCheckpoint checkpoint)
+    public static bool FitsTables(ShardCheckpoint checkpoint)
     {
         for (var index = 0; index < checkpoint.Entities.Count; index++)
             if (checkpoint.Entities[index].Key.Length > KeyLengthMax) return false;
-        if (checkpoint.DedupOffsets.Any(offset => !IsName(offset.Log.Topic, offset.Source))
-            || checkpoint.OutboxRemoved.Any(removed => !IsName(removed.Destination.Topic))) return false;
-        // A failed commit leaves the sequences raised. That only sends its retry to the tables, which a failure does anyway.
-        return NoteSequences(checkpoint.OutboxAdded) && checkpoint.OutboxAdded.All(entry => IsName(entry.Destination.Topic));
+        return checkpoint.DedupOffsets.All(offset => IsName(offset.Log.Topic, offset.Source))
+            && checkpoint.OutboxRemoved.All(removed => IsName(removed.Destination.Topic))
+            && checkpoint.OutboxAdded.All(entry => IsName(entry.Destination.Topic));
+    }
+
+    /// <summary>
+    /// Raises the last sequence number of each destination. Returns false if an entry does not exceed it, because the outbox table might reject that entry.
+    /// A failed commit leaves the numbers raised. That only sends its retry to the tables, which a failure does anyway.
+    /// </summary>
+    public bool AdvanceSequences(IReadOnlyList<OutboxEntry> entries)
+    {
+        var isAscending = true;
+        foreach (var entry in entries)
+        {
+            ref var last = ref CollectionsMarshal.GetValueRefOrAddDefault(lastSequences, entry.Destination, out var exists);
+            if (exists && entry.Sequence <= last) isAscending = false;
+            else last = entry.Sequence;
+        }
+
+        return isAscending;
     }
 
     /// <summary>Creates the encoder of an empty log.</summary>
@@ -145,7 +167,7 @@ internal sealed class OwnedChangeLog : IDisposable
             }
             else
             {
-                NoteSequences(checkpoint.OutboxAdded);
+                AdvanceSequences(checkpoint.OutboxAdded);
                 if (changes.Count > 0) changes = new ShardChanges();
             }
 
@@ -206,20 +228,6 @@ internal sealed class OwnedChangeLog : IDisposable
         if (keepsEncoder && !isDisposed) return;
         encoder?.Dispose();
         encoder = null;
-    }
-
-    // Returns true if every entry has a higher sequence number than all earlier entries of its destination.
-    private bool NoteSequences(IReadOnlyList<OutboxEntry> entries)
-    {
-        var isAscending = true;
-        foreach (var entry in entries)
-        {
-            ref var last = ref CollectionsMarshal.GetValueRefOrAddDefault(lastSequences, entry.Destination, out var exists);
-            if (exists && entry.Sequence <= last) isAscending = false;
-            else last = entry.Sequence;
-        }
-
-        return isAscending;
     }
 }
 

@@ -102,7 +102,8 @@ internal sealed class OwnedChangeLogs(ChangeLogLimits limits) : IDisposable
             ? log.Changes.Count < factor * limits.Checkpoints && log.Changes.Bytes < factor * changedBytesMax
                 && encoder.InputBytes < factor * limits.InputBytes
             : log.Changes.Count == 0 && (logs.Count <= limits.OpenLogs || logs.Count(other => other.Value.Encoder is not null) < limits.OpenLogs);
-        return hasCapacity && log.Accepts(checkpoint);
+        if (!hasCapacity || !OwnedChangeLog.FitsTables(checkpoint)) return false;
+        return log.AdvanceSequences(checkpoint.OutboxAdded);
     }
 
     private PlannedWrite[] Plan(IReadOnlyList<ShardCheckpoint> checkpoints)
