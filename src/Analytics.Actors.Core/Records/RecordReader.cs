@@ -21,6 +21,8 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
     // True while a station id that takes precedence over the key may still follow in the record.
     private bool isKeyLater;
 
+    private readonly JsonSlice Whole => new(0, json.Length, JsonTokenType.StartObject);
+
     /// <summary>Returns false if the record is not UTF-8 JSON, contains an invalid string or is nested too deeply.</summary>
     public bool TrySplit()
     {
@@ -42,11 +44,24 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
     {
         var ids = JsonSlice.Buffer(stackalloc JsonSlice[EnvelopePlan.PathsOnStack], plan.StationNames.Length);
         ids.Clear();
-        var listRank = EnvelopePlan.NoRank;
-        var listStart = 0;
-        var output = default(JsonSlice);
-        var repeatInOutput = default(string);
-        var hasVariant = false;
+        if (!TryScanEnvelope(at, ids, out var envelope)) return false;
+        isKeyLater = false;
+        var outputRank = envelope.Output.IsPresent ? plan.OutputRank : EnvelopePlan.NoRank;
+        var best = Math.Min(envelope.ListRank, Math.Min(plan.ObjectRank, outputRank));
+        var isItem = best == plan.ObjectRank;
+        var repeatingOutput = best == outputRank && envelope.RepeatInOutput is not null ? envelope.Output : default;
+        if (best == EnvelopePlan.NoRank) RejectEnvelope();
+        else if (FindConflict(envelope.Repeat, isItem, repeatingOutput) is { } conflict) RejectConflict(conflict, ids);
+        else if (best == envelope.ListRank || plan.IsGlobal) FinishList(envelope, ids);
+        else AddSingleItem(envelope, ids, isItem);
+        return true;
+    }
+
+    /// <summary>Scans the fields of a record that is an object, and collects the items of its best list. Returns false for invalid JSON.</summary>
+    /// <param name="ids">Receives the positions of the id fields.</param>
+    private bool TryScanEnvelope(int at, scoped Span<JsonSlice> ids, out Envelope envelope)
+    {
+        envelope = new Envelope { ListRank = EnvelopePlan.NoRank };
         var walk = new FieldScanner(json, at, plan.RecordNames);
         while (walk.Next() is var slot && slot != FieldScanner.End)
         {
@@ -54,76 +69,82 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
             var start = walk.At;
             if (slot < 0)
             {
-                hasVariant |= slot != FieldNameCache.NoSlot;
-                walk.At = JsonScanner.SkipValue(json, start, RecordSplitter.DepthMax - 1);
+                envelope.HasVariant |= slot != FieldNameCache.NoSlot;
+                walk.At = SkipField(start);
                 if (walk.At < 0) return false;
                 continue;
             }
 
             var role = plan.Roles[slot];
             var kind = JsonScanner.Kind(JsonScanner.At(json, start));
-            if (role.Rank < listRank && kind == JsonTokenType.StartArray)
+            if (role.Rank < envelope.ListRank && kind == JsonTokenType.StartArray)
             {
-                listRank = role.Rank;
-                listStart = start;
-                isKeyLater = true;
-                if (!plan.IsGlobal && ids.ContainsAnyExcept(default(JsonSlice))) FindStation(ids, default, out envelopeStation);
-                walk.At = plan.IsGlobal ? JsonScanner.SkipValue(json, start, RecordSplitter.DepthMax - 1) : Items(start, level: 2);
+                envelope.ListRank = role.Rank;
+                envelope.ListStart = start;
+                walk.At = ScanList(start, ids);
             }
             else if (role.IsOutput && kind == JsonTokenType.StartObject)
             {
-                walk.At = Object(start, plan.OutputNames, default, level: 2, out repeatInOutput, out _);
+                walk.At = Object(start, plan.OutputNames, default, level: 2, out envelope.RepeatInOutput, out _);
             }
             else
             {
-                walk.At = JsonScanner.SkipValue(json, start, RecordSplitter.DepthMax - 1);
+                walk.At = SkipField(start);
             }
 
             if (walk.At < 0) return false;
             var slice = new JsonSlice(start, walk.At - start, kind);
-            if (role.IsOutput) output = slice;
+            if (role.IsOutput) envelope.Output = slice;
             if (role.Station >= 0) ids[role.Station] = slice;
         }
 
-        if (!IsEnd(walk.At)) return false;
-        var outputRank = output.IsPresent ? plan.OutputRank : EnvelopePlan.NoRank;
-        var best = Math.Min(listRank, Math.Min(plan.ObjectRank, outputRank));
-        var whole = new JsonSlice(0, json.Length, JsonTokenType.StartObject);
-        if (best == EnvelopePlan.NoRank)
+        envelope.Repeat = walk.Duplicate;
+        return IsEnd(walk.At);
+    }
+
+    /// <summary>Collects the items of the envelope's list, with the ids that precede the list. Returns the position after the list, or -1.</summary>
+    private int ScanList(int at, scoped ReadOnlySpan<JsonSlice> ids)
+    {
+        if (plan.IsGlobal) return SkipField(at);
+        isKeyLater = true;
+        if (ids.ContainsAnyExcept(default(JsonSlice))) FindStation(ids, default, out envelopeStation);
+        return Items(at, level: 2);
+    }
+
+    private void FinishList(in Envelope envelope, scoped ReadOnlySpan<JsonSlice> ids)
+    {
+        // The station id may follow the list, be in a sibling object, or be only in the key.
+        if (envelopeStation.IsEmpty && !envelope.HasVariant && LacksStation())
         {
-            RejectEnvelope();
-        }
-        else if (FindConflict(
-            walk.Duplicate, best == plan.ObjectRank, best == outputRank && repeatInOutput is not null ? output : default) is { } conflict)
-        {
-            Reject(conflict);
-            if (!plan.IsGlobal && FindStation(ids, whole, out var station) is null)
-                into.Rejected[0] = into.Rejected[0] with { Station = station };
-        }
-        else if (best == listRank || plan.IsGlobal)
-        {
-            // The station id may follow the list, be in a sibling object, or be only in the key.
-            isKeyLater = false;
-            if (envelopeStation.IsEmpty && !hasVariant && LacksStation()
-                && (FindStation(ids, whole, out envelopeStation) is null || !key.IsEmpty))
-                Items(listStart, level: 2);
-            Finish(hasRepeats: walk.Duplicate is not null);
-        }
-        else
-        {
-            // The record is the item, or it holds a single item.
-            if (listRank != EnvelopePlan.NoRank) into.Clear();
-            isKeyLater = false;
-            var item = best == plan.ObjectRank ? whole : output;
-            if (item.Kind != JsonTokenType.StartObject)
-                Reject(new Rejection(
-                    "item-not-object", $"The field 'output' is {JsonText.KindName(item.Kind)}, but an object is expected."));
-            else if (Add(
-                0, ids, whole, item, hasVariant, (best == plan.ObjectRank ? walk.Duplicate : repeatInOutput) is not null) is { } reason)
-                Reject(reason);
+            var problem = FindStation(ids, Whole, out envelopeStation);
+            if (problem is null || !key.IsEmpty) Items(envelope.ListStart, level: 2);
         }
 
-        return true;
+        Finish(hasRepeats: envelope.Repeat is not null);
+    }
+
+    /// <param name="isItem">True if the record is the item. Otherwise its field <c>output</c> is the item.</param>
+    private readonly void AddSingleItem(in Envelope envelope, scoped ReadOnlySpan<JsonSlice> ids, bool isItem)
+    {
+        if (envelope.ListRank != EnvelopePlan.NoRank) into.Clear();
+        var item = isItem ? Whole : envelope.Output;
+        var repeat = isItem ? envelope.Repeat : envelope.RepeatInOutput;
+        if (item.Kind != JsonTokenType.StartObject)
+        {
+            Reject(new Rejection("item-not-object", $"The field 'output' is {JsonText.KindName(item.Kind)}, but an object is expected."));
+            return;
+        }
+
+        var problem = Add(0, ids, Whole, item, envelope.HasVariant, hasRepeats: repeat is not null);
+        if (problem is { } reason) Reject(reason);
+    }
+
+    private readonly void RejectConflict(Rejection conflict, scoped ReadOnlySpan<JsonSlice> ids)
+    {
+        Reject(conflict);
+        if (plan.IsGlobal) return;
+        var problem = FindStation(ids, Whole, out var station);
+        if (problem is null) into.Rejected[0] = into.Rejected[0] with { Station = station };
     }
 
     /// <summary>Looks for an ambiguous field in a record that is an object.</summary>
@@ -276,4 +297,18 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
     private readonly void RejectEnvelope() => Reject(JsonFaults.WrongEnvelope(json, plan.Expected));
     private readonly void Reject(Rejection reason) => RecordSplitter.RejectWhole(plan, record, reason, into);
     private readonly bool IsEnd(int at) => JsonScanner.SkipSpace(json, at) == json.Length;
+    private readonly int SkipField(int at) => JsonScanner.SkipValue(json, at, RecordSplitter.DepthMax - 1);
+
+    /// <summary>The findings of a scan of the record's top-level fields.</summary>
+    private struct Envelope
+    {
+        public int ListRank, ListStart;
+        public JsonSlice Output;
+
+        // The first repeated field of the record, and of its field "output".
+        public string? Repeat, RepeatInOutput;
+
+        // True if the record may have a wanted field in another spelling.
+        public bool HasVariant;
+    }
 }
