@@ -103,7 +103,8 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
         if (effect is ReportFailingDependency && calls.Withheld.Exists(failure => MayWait(failure, nowMs))) lingerUntilMs = nowMs + LingerMs;
         if (effect is ReportHeldCalls report)
         {
-            (module, evidence.Messenger) = (report.Module, report.Shard);
+            module = report.Module;
+            evidence.Messenger = report.Shard;
             suspension?.Receive(report, lastFailure.IsUnloadable || evidence.IsSufficient(nowMs), nowMs);
         }
 
@@ -162,7 +163,11 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
         if (DueTimes.Earlier(dueMs, evidence.DueMs) is { } earliestMs) host.WakeAt(earliestMs);
     }
 
-    private void Raise(CircuitEvent happened, long nowMs) => (state, stateSinceMs) = (CircuitBreaker.Next(state, happened), nowMs);
+    private void Raise(CircuitEvent happened, long nowMs)
+    {
+        state = CircuitBreaker.Next(state, happened);
+        stateSinceMs = nowMs;
+    }
 
     private void Judge(long nowMs)
     {

@@ -56,7 +56,10 @@ internal sealed class Suspension(string module, ISupervisorHost host, ProbeRunne
             backoff.DueMs = polledMs + backoff.IntervalMs;
         }
 
-        (offer, isPaused, polledMs, DueMs) = (null, false, nowMs, nowMs + PollMs);
+        offer = null;
+        isPaused = false;
+        polledMs = nowMs;
+        DueMs = nowMs + PollMs;
         var needsProbe = backoff.DueMs <= nowMs && !probes.IsRunning;
         if (needsProbe) requested = requested == ProbeKind.Oldest ? ProbeKind.Newest : ProbeKind.Oldest;
         // Calls can enter the queue after the suspension began, for example when their worker process dies.

@@ -265,7 +265,7 @@ internal sealed class GroupMerge
         foreach (var input in inputs.All)
         {
             if (!IsAwaited(input) || !brokers.IsRecent(nowMs)) input.AwaitedSinceMs = null;
-            if (!(nowMs - input.AwaitedSinceMs >= StalledAfterMs)) continue;
+            if (input.AwaitedSinceMs is not { } sinceMs || nowMs - sinceMs < StalledAfterMs) continue;
             input.IsStalled = true;
             inputs.Update(input, nowMs);
             shard.Outputs.Raise(new InputStalled(shard.Id, input.Name));

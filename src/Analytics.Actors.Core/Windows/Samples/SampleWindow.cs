@@ -165,7 +165,7 @@ internal sealed class SampleWindow : TopicWindow
 
     public override bool Expire(long nowMs)
     {
-        if (IsEmpty || !(nowMs - newestMs > Topic.TtlMs)) return false;
+        if (IsEmpty || Topic.TtlMs is not { } ttlMs || nowMs - newestMs <= ttlMs) return false;
         samples = new SampleSet(Context.Samples.Buffers);
         newestMs = Never;
         oldestMs = long.MaxValue;
