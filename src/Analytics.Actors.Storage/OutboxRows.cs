@@ -111,9 +111,9 @@ internal static class OutboxRows
 
     private static void Pack(long number, PooledBuffer to)
     {
-        var rest = (ulong)number;
-        for (; rest >= 0x80; rest >>= 7) to.Add([(byte)(rest | 0x80)]);
-        to.Add([(byte)rest]);
+        var length = 0;
+        Varints.Write((ulong)number, to.GetSpan(Varints.LengthOf((ulong)number)), ref length);
+        to.Advance(length);
     }
 
     private static List<OutboxEntry> EntriesOf(ISqlRow row)

@@ -43,9 +43,8 @@ internal static class PackedForecast
             return 1 + sizeof(double);
         }
 
-        var integer = (long)scaled;
         var length = 0;
-        Varints.Write(((ulong)((integer << 1) ^ (integer >> 63)) << 2) | flags, destination, ref length);
+        Varints.Write((Varints.ToZigzag((long)scaled) << 2) | flags, destination, ref length);
         return length;
     }
 
@@ -53,7 +52,7 @@ internal static class PackedForecast
     {
         var code = Varints.Read(source, ref position);
         hasBaseline = (code & HasBaseline) != 0;
-        if ((code & IsDouble) == 0) return ((long)(code >> 3) ^ -(long)((code >> 2) & 1)) / Scale;
+        if ((code & IsDouble) == 0) return Varints.FromZigzag(code >> 2) / Scale;
         position += sizeof(double);
         return BinaryPrimitives.ReadDoubleLittleEndian(source[(position - sizeof(double))..]);
     }

@@ -30,9 +30,8 @@ internal readonly record struct StationOutcome(string Station, ReadOnlyMemory<by
 
     private static bool TryTakeVarint(ref ReadOnlyMemory<byte> rest, out ulong value)
     {
-        var length = 0;
-        value = Varints.CanRead(rest.Span) ? Varints.Read(rest.Span, ref length) : 0;
+        if (!Varints.TryRead(rest.Span, out value, out var length)) return false;
         rest = rest[length..];
-        return length > 0;
+        return true;
     }
 }

@@ -57,7 +57,7 @@ internal sealed class StateWriter
     }
 
     /// <summary>Writes an element of a packed sint64 list.</summary>
-    public void Signed(long value) => Varint((ulong)((value << 1) ^ (value >> 63)));
+    public void Signed(long value) => Varint(Varints.ToZigzag(value));
 
     /// <summary>Writes a number, boolean or time unless it is 0, which is the protobuf default.</summary>
     public void Number(int field, long value)

@@ -4,6 +4,7 @@ using System.Globalization;
 using System.Numerics;
 using System.Text;
 using System.Text.Json;
+using Analytics.Actors.Core.Records.Binary;
 using Avro;
 
 namespace Analytics.Actors.Kafka.Schemas;
@@ -157,7 +158,7 @@ internal ref struct AvroJson(ReadOnlySpan<byte> value, Utf8JsonWriter to, int by
         {
             var next = Take(1)[0];
             bits |= (ulong)(next & 0x7F) << shift;
-            if (next < 0x80) return (long)(bits >> 1) ^ -(long)(bits & 1);
+            if (next < 0x80) return Varints.FromZigzag(bits);
         }
 
         throw new AvroException("a number has more than 10 bytes");

@@ -71,12 +71,11 @@ internal static class PatchFormat
             if (count < CopyMin && index < state.Length) continue;
 
             while (index > encoded && start > 0 && state[index - 1] == from[start - 1]) (index, start, count) = (index - 1, start - 1, count + 1);
-            WriteNumber(output, ref written, (uint)(index - encoded));
+            Varints.Write((uint)(index - encoded), output, ref written);
             state[encoded..index].CopyTo(output[written..]);
             written += index - encoded;
-            WriteNumber(output, ref written, (uint)count);
-            var distance = start - copiedUntil;
-            WriteNumber(output, ref written, (uint)((distance << 1) ^ (distance >> 31)));
+            Varints.Write((uint)count, output, ref written);
+            Varints.WriteSigned(start - copiedUntil, output, ref written);
             (encoded, copiedUntil) = (index + count, start + count);
             index = encoded - 1;
         }
@@ -95,7 +94,7 @@ internal static class PatchFormat
             var literal = steps[..(int)literalCount];
             steps = steps[literal.Length..];
             var (count, zigzag) = (ReadNumber(ref steps), ReadNumber(ref steps));
-            var start = copiedUntil + ((zigzag >> 1) ^ -(zigzag & 1));
+            var start = copiedUntil + Varints.FromZigzag((ulong)zigzag);
             if (count < 0 || zigzag < 0 || start < 0 || start + count > from.Length || length + literalCount + count > Array.MaxLength) return -1;
             if (!state.IsEmpty)
             {
@@ -110,24 +109,11 @@ internal static class PatchFormat
         return (int)length;
     }
 
-    private static void WriteNumber(Span<byte> output, ref int written, uint number)
-    {
-        for (; number >= 0x80; number >>= 7) output[written++] = (byte)(number | 0x80);
-        output[written++] = (byte)number;
-    }
-
     // Returns -1 if the bytes do not begin with a number.
     private static long ReadNumber(ref ReadOnlySpan<byte> bytes)
     {
-        var number = 0L;
-        for (var index = 0; index < Math.Min(bytes.Length, NumberBytesMax); index++)
-        {
-            number |= (long)(bytes[index] & 0x7f) << (7 * index);
-            if (bytes[index] >= 0x80) continue;
-            bytes = bytes[(index + 1)..];
-            return number;
-        }
-
-        return -1;
+        if (!Varints.TryRead(bytes, out var number, out var length) || length > NumberBytesMax) return -1;
+        bytes = bytes[length..];
+        return (long)number;
     }
 }

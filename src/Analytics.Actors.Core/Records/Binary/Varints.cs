@@ -28,6 +28,28 @@ internal static class Varints
         }
     }
 
-    /// <summary>Returns true if the bytes start with a whole value.</summary>
-    public static bool CanRead(ReadOnlySpan<byte> bytes) => bytes[..Math.Min(bytes.Length, LengthMax)].ContainsAnyInRange((byte)0, (byte)0x7F);
+    /// <summary>Reads the value at the start of the bytes. Returns false if the value is truncated or too long.</summary>
+    public static bool TryRead(ReadOnlySpan<byte> bytes, out ulong value, out int length)
+    {
+        value = 0;
+        for (length = 1; length <= Math.Min(bytes.Length, LengthMax); length++)
+        {
+            var next = bytes[length - 1];
+            value |= (ulong)(next & 0x7F) << (7 * (length - 1));
+            if (next < 0x80) return true;
+        }
+
+        value = 0;
+        length = 0;
+        return false;
+    }
+
+    /// <summary>Maps a signed value to a code that is short if the value is near zero.</summary>
+    public static ulong ToZigzag(long value) => (ulong)((value << 1) ^ (value >> 63));
+
+    public static long FromZigzag(ulong code) => (long)(code >> 1) ^ -(long)(code & 1);
+
+    public static void WriteSigned(long value, Span<byte> bytes, ref int at) => Write(ToZigzag(value), bytes, ref at);
+
+    public static long ReadSigned(ReadOnlySpan<byte> bytes, ref int at) => FromZigzag(Read(bytes, ref at));
 }

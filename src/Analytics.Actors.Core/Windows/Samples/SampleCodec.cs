@@ -46,7 +46,7 @@ internal sealed class SampleCodec(int width)
         {
             var isSeconds = (step - stepMs) % 1000 == 0;
             header |= isSeconds ? StepInSeconds : StepInMs;
-            WriteSigned(isSeconds ? (step - stepMs) / 1000 : step - stepMs, bytes, ref at);
+            Varints.WriteSigned(isSeconds ? (step - stepMs) / 1000 : step - stepMs, bytes, ref at);
         }
 
         timeMs = sample.TimeMs;
@@ -56,8 +56,8 @@ internal sealed class SampleCodec(int width)
             header |= HasId;
             BinaryPrimitives.WriteInt64LittleEndian(bytes[at..], sample.Id);
             at += sizeof(long);
-            WriteSigned(sample.VersionMs - timeMs, bytes, ref at);
-            if (sample.InheritedSeconds > 0) WriteSigned(sample.InheritedSeconds, bytes, ref at);
+            Varints.WriteSigned(sample.VersionMs - timeMs, bytes, ref at);
+            if (sample.InheritedSeconds > 0) Varints.WriteSigned(sample.InheritedSeconds, bytes, ref at);
         }
 
         for (var column = 0; column < width; column++)
@@ -80,15 +80,15 @@ internal sealed class SampleCodec(int width)
     public void Read(ReadOnlySpan<byte> bytes, ref int at, SampleList into)
     {
         int header = bytes[at++];
-        if ((header & StepMask) != SameStep) stepMs += ReadSigned(bytes, ref at) * ((header & StepMask) == StepInSeconds ? 1000 : 1);
+        if ((header & StepMask) != SameStep) stepMs += Varints.ReadSigned(bytes, ref at) * ((header & StepMask) == StepInSeconds ? 1000 : 1);
         var sample = new Sample(timeMs += stepMs, (SamplePhase)(header & PhaseMask));
         if ((header & HasId) != 0)
         {
             var id = BinaryPrimitives.ReadInt64LittleEndian(bytes[at..]);
             at += sizeof(long);
-            sample = sample with { Id = id, VersionMs = timeMs + ReadSigned(bytes, ref at) };
+            sample = sample with { Id = id, VersionMs = timeMs + Varints.ReadSigned(bytes, ref at) };
             if ((header & PhaseMask) == Inherits)
-                sample = sample with { Phase = SamplePhase.None, InheritedSeconds = (int)ReadSigned(bytes, ref at) };
+                sample = sample with { Phase = SamplePhase.None, InheritedSeconds = (int)Varints.ReadSigned(bytes, ref at) };
         }
 
         var absent = (header & HasAbsent) == 0 ? [] : bytes.Slice(at, (width + 7) / 8);
@@ -108,14 +108,6 @@ internal sealed class SampleCodec(int width)
         for (var at = 0; at < bytes.Length;) Read(bytes, ref at, into);
     }
 
-    public static void WriteSigned(long value, Span<byte> bytes, ref int at) => Varints.Write((ulong)((value << 1) ^ (value >> 63)), bytes, ref at);
-
-    public static long ReadSigned(ReadOnlySpan<byte> bytes, ref int at)
-    {
-        var value = Varints.Read(bytes, ref at);
-        return (long)(value >> 1) ^ -(long)(value & 1);
-    }
-
     private static void WriteValue(double value, ref ColumnState previous, bool isFull, Span<byte> bytes, ref int at)
     {
         // The number of decimals only grows, so that 12.3 after 12.345 needs no full value.
@@ -131,7 +123,7 @@ internal sealed class SampleCodec(int width)
         }
 
         if (isFull) bytes[at++] = (byte)decimals;
-        WriteSigned(isFull ? integer : integer - previous.Predicted, bytes, ref at);
+        Varints.WriteSigned(isFull ? integer : integer - previous.Predicted, bytes, ref at);
         previous = isFull ? new ColumnState(integer, decimals, 0, integer) : previous.Next(integer);
     }
 
@@ -139,7 +131,7 @@ internal sealed class SampleCodec(int width)
     {
         var decimals = isFull ? bytes[at++] : previous.Decimals;
         if (decimals == RawDouble) return BinaryPrimitives.ReadDoubleLittleEndian(bytes[((at += sizeof(double)) - sizeof(double))..]);
-        var stored = ReadSigned(bytes, ref at);
+        var stored = Varints.ReadSigned(bytes, ref at);
         previous = isFull ? new ColumnState(stored, decimals, 0, stored) : previous.Next(previous.Predicted + stored);
         return previous.Integer / GridNumber.PowerOf(decimals);
     }

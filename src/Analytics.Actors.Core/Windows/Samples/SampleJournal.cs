@@ -1,4 +1,5 @@
 using System.Text;
+using Analytics.Actors.Core.Records.Binary;
 
 namespace Analytics.Actors.Core.Windows.Samples;
 
@@ -58,7 +59,7 @@ internal sealed class SampleJournal
         var keyBytes = Encoding.UTF8.GetByteCount(key);
         var lengthMax = firstLength + PrefixBytesMax + keyBytes + encoded.Length;
         if (lengthMax > levels[0].Length) Array.Resize(ref levels[0], Math.Max(lengthMax + SpareBytes, Capacities[0]));
-        SampleCodec.WriteSigned(keyBytes, levels[0], ref firstLength);
+        Varints.WriteSigned(keyBytes, levels[0], ref firstLength);
         firstLength += Encoding.UTF8.GetBytes(key, levels[0].AsSpan(firstLength));
         encoded.CopyTo(levels[0].AsSpan(firstLength));
         firstLength += encoded.Length;
@@ -118,7 +119,7 @@ internal sealed class SampleJournal
         {
             for (var at = 0; at < level.Length;)
             {
-                var length = (int)SampleCodec.ReadSigned(level, ref at);
+                var length = (int)Varints.ReadSigned(level, ref at);
                 keys.Add(Encoding.UTF8.GetString(level, at, length));
                 at += length;
                 codec.Reset(epochMs);
