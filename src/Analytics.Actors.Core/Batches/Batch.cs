@@ -18,7 +18,7 @@ internal readonly record struct BatchKey(string Module, string BatchId)
 
     public override int GetHashCode() => hash;
 
-    public string ToEntityKey() => $"{Module}\u001f{BatchId}";
+    public string ToEntityKey() => $"{Module}{EntityState.KeySeparator}{BatchId}";
 }
 
 /// <summary>

@@ -505,7 +505,7 @@ internal sealed class BatchRegister(
 
     private WindowClock ClockOf(string module, string topic)
     {
-        var key = $"{module}\u001f{topic}";
+        var key = $"{module}{EntityState.KeySeparator}{topic}";
         if (!clocks.TryGetValue(key, out var clock)) clocks.Add(key, clock = new WindowClock(module, topic));
         return clock;
     }

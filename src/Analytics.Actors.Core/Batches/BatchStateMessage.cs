@@ -11,7 +11,7 @@ namespace Analytics.Actors.Core.Batches;
 /// </summary>
 internal static class BatchStateMessage
 {
-    private const char KeySeparator = '\u001f';
+    private const char KeySeparator = EntityState.KeySeparator;
 
     /// <summary>Returns the key of a delta row: the batch's key, U+001F and the row number.</summary>
     public static string TailKey(BatchKey key, int row) =>

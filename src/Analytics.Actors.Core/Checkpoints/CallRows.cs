@@ -10,7 +10,7 @@ namespace Analytics.Actors.Core.Checkpoints;
 /// </summary>
 internal static class CallRows
 {
-    public static string KeyOf(string station, long row) => string.Create(CultureInfo.InvariantCulture, $"{station}\u001f{row}");
+    public static string KeyOf(string station, long row) => string.Create(CultureInfo.InvariantCulture, $"{station}{EntityState.KeySeparator}{row}");
 
     /// <summary>Returns the keys of the call rows that the rows of these stations refer to.</summary>
     public static List<string> KeysIn(IEnumerable<EntityState> stations) =>

@@ -122,7 +122,11 @@ internal enum EntityKind
 }
 
 /// <summary>One entity's persisted state (protobuf). A null state in a checkpoint deletes the row.</summary>
-internal sealed record EntityState(EntityKind Kind, string Key, byte[]? State);
+internal sealed record EntityState(EntityKind Kind, string Key, byte[]? State)
+{
+    /// <summary>Separates the parts of a key, such as a station and one of its topics.</summary>
+    public const char KeySeparator = '\u001f';
+}
 
 /// <summary>A shard's read position in one source partition.</summary>
 /// <param name="Next">The next offset to read.</param>

@@ -12,7 +12,7 @@ namespace Analytics.Actors.Core.Handlers;
 /// </summary>
 internal sealed class HandlerRows(bool hasStore)
 {
-    private const string AttemptsSuffix = "\u001fattempts";
+    private static readonly string AttemptsSuffix = $"{EntityState.KeySeparator}attempts";
 
     private readonly HashSet<HandlerCall> changed = [];
     private readonly List<EntityState> deleted = [];

@@ -15,7 +15,7 @@ namespace Analytics.Actors.Core.Shards;
 /// </summary>
 internal static class StationRows
 {
-    private const char KeySeparator = '\u001f';
+    private const char KeySeparator = EntityState.KeySeparator;
 
     /// <summary>Returns the id of the station that owns a window row.</summary>
     public static string StationOf(string windowKey) => windowKey[..windowKey.LastIndexOf(KeySeparator)];

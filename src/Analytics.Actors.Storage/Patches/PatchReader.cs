@@ -36,7 +36,8 @@ internal sealed class PatchReader(ShardId shard)
     {
         if (!patches.TryGetValue((PatchRows.PatchKindOf(entity.Kind), entity.Key), out var patch)) return entity;
         var state = PatchFormat.Apply(entity.State, patch) ?? throw new InvalidDataException(
-            $"Cannot read the entity \"{entity.Key.Replace('\u001f', '/')}\" of shard {shard}: its patch does not fit its row in the table entity. "
+            $"Cannot read the entity \"{entity.Key.Replace(EntityState.KeySeparator, '/')}\" of shard {shard}: "
+            + "its patch does not fit its row in the table entity. "
             + "Restore the store from a backup.");
         return entity with { State = state };
     }
