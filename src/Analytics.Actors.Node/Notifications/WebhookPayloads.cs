@@ -1,6 +1,6 @@
-using System.Globalization;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Texts;
 
 namespace Analytics.Actors.Node.Notifications;
 
@@ -61,7 +61,7 @@ internal static class WebhookPayloads
     private static JsonObject Json(Notification notification) => new()
     {
         ["type"] = notification.IsTest ? "fleet.test" : "fleet.changed",
-        ["timestamp"] = Time(notification.AtMs),
+        ["timestamp"] = UtcText.Of(notification.AtMs),
         ["data"] = new JsonObject
         {
             ["title"] = NotificationText.Title(notification),
@@ -71,7 +71,7 @@ internal static class WebhookPayloads
             ["down"] = Connectors(notification.Down),
             ["recovered"] = Connectors(notification.Recovered),
             ["silent_sources"] = new JsonArray(
-                [.. notification.Silent.Select(source => new JsonObject { ["topic"] = source.Topic, ["since"] = Time(source.SinceMs) })]),
+                [.. notification.Silent.Select(source => new JsonObject { ["topic"] = source.Topic, ["since"] = UtcText.Of(source.SinceMs) })]),
             ["resumed_sources"] = new JsonArray([.. notification.Resumed.Select(topic => new JsonObject { ["topic"] = topic })]),
             ["dashboard"] = notification.Link?.AbsoluteUri,
         },
@@ -85,11 +85,8 @@ internal static class WebhookPayloads
             ["charger"] = connector.Id.Charger,
             ["gun"] = connector.Id.Name,
             ["state"] = connector.State,
-            ["down_since"] = connector.DownSinceMs is { } sinceMs ? Time(sinceMs) : null,
+            ["down_since"] = connector.DownSinceMs is { } sinceMs ? UtcText.Of(sinceMs) : null,
             ["error_codes"] = new JsonArray([.. connector.ErrorCodes.Select(code => (JsonNode)code)]),
         }),
     ];
-
-    private static string Time(long ms) =>
-        DateTimeOffset.FromUnixTimeMilliseconds(ms).ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
 }
