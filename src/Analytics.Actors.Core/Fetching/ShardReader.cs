@@ -127,8 +127,8 @@ internal sealed class ShardReader
         if (ends.Version < shard.ConfigurationVersion) return;
         // No input can be blamed for an outage of all brokers, or for a time in which this process was frozen.
         if (ends.HasResponse && !shard.Progress.Brokers.IsRecent(ends.AskedMs)) groups.ForEach(static merge => merge.RestartWaits());
-        shard.Progress.UpdateReceived(ends);
-        foreach (var partition in shard.Progress.MergedPartitions(ends))
+        var merged = shard.Progress.UpdateReceived(ends);
+        foreach (var partition in merged)
         {
             var input = InputOf(partition, nowMs);
             if (ends.Offsets[partition] != LogEnds.Unknown) input.EndSeen();

@@ -45,17 +45,16 @@ internal sealed class ShardProgress(
 
     public void Close(TopicPartition partition) => received.Remove(partition);
 
-    /// <summary>Returns the partitions among the end offsets that the shard merges by time.</summary>
-    public IEnumerable<TopicPartition> MergedPartitions(LogEnds ends) => ends.Offsets.Keys
-        .Where(partition => IsRead(partition) && clocks.Groups?.OfSource(partition.Topic) is not null && !ends.Unread.Contains(partition.Topic));
-
-    /// <summary>Takes any report of end offsets, for the merges.</summary>
-    public void UpdateReceived(LogEnds ends)
+    /// <summary>Takes any report of end offsets, for the merges. Returns the partitions of the report that the shard merges by time.</summary>
+    public List<TopicPartition> UpdateReceived(LogEnds ends)
     {
-        foreach (var partition in MergedPartitions(ends))
+        var merged = ends.Offsets.Keys
+            .Where(partition => IsRead(partition) && clocks.Groups?.OfSource(partition.Topic) is not null && !ends.Unread.Contains(partition.Topic)).ToList();
+        foreach (var partition in merged)
             if (ends.Offsets[partition] is var end and not LogEnds.Unknown) Received(partition).Add(new InputEnd(end, ends.AskedMs));
         IsAligning = ends.IsAligning;
         if (ends.HasResponse) Brokers.Responded(ends.AskedMs);
+        return merged;
     }
 
     /// <summary>Takes a periodic report of end offsets, for the idle timers.</summary>

@@ -86,8 +86,8 @@ internal sealed class MergeInputs(long startMs)
         for (var index = heads.Count - 1; index >= 0; index--)
         {
             var head = heads[index];
-            var isWaiting = head != Oldest || AnyHolds(head.Key, NeededMs(head));
-            if (isWaiting && IsOverdue(head, nowMs)) return head;
+            if (!IsOverdue(head, nowMs)) continue;
+            if (head != Oldest || AnyHolds(head.Key, NeededMs(head))) return head;
         }
 
         return null;

@@ -34,7 +34,7 @@ internal sealed class DeviceMessages(ShardSettings settings, ShardOutputs output
 
     /// <param name="cause">The event that the device is processing, or the default value for a timer.</param>
     public void Add(string station, TopicConfiguration topic, ReadOnlySpan<byte> item, in ItemOrigin origin, in StationEvent cause, long nowMs) =>
-        Add((station, false), topic, item, origin, cause, nowMs);
+        Add(station, relayGroup: null, topic, item, origin, cause, nowMs);
 
     /// <summary>Returns the group whose channel carries a topic's items, or an empty name if each partition has a channel.</summary>
     public string ChannelOf(TopicConfiguration topic) => merged.GetValueOrDefault(topic.SourceName)?.Name ?? "";
@@ -62,8 +62,8 @@ internal sealed class DeviceMessages(ShardSettings settings, ShardOutputs output
     /// </summary>
     public bool TryRelay(string station, TopicConfiguration topic, ReadOnlySpan<byte> item, in ItemOrigin origin, in StationEvent cause, long nowMs)
     {
-        if (!Relays(topic, cause)) return false;
-        var record = Add((station, true), topic, item, origin, cause, nowMs);
+        if (RelayGroupOf(topic, cause) is not { } group) return false;
+        var record = Add(station, group, topic, item, origin, cause, nowMs);
         if (origin.Source != cause.Source || origin.Offset != cause.Place.Offset) return true;
         record.Reprocessed = cause.IsReprocessed;
         if (!hasRelayedBatches) record.Batches.AddRange(cause.Batches.ToArray());
@@ -72,8 +72,7 @@ internal sealed class DeviceMessages(ShardSettings settings, ShardOutputs output
     }
 
     /// <summary>True if <see cref="TryRelay"/> would send the item.</summary>
-    public bool Relays(TopicConfiguration topic, in StationEvent cause) =>
-        settings.ReportsLogEnds && cause.Replay is null && RelayGroupOf(topic.SourceName) is not null;
+    public bool Relays(TopicConfiguration topic, in StationEvent cause) => RelayGroupOf(topic, cause) is not null;
 
     /// <summary>Queues the collected events for the next checkpoint. Returns true if they carry the batches of their cause.</summary>
     public bool Send()
@@ -96,8 +95,9 @@ internal sealed class DeviceMessages(ShardSettings settings, ShardOutputs output
     }
 
     private RecordEvents Add(
-        (string Station, bool IsRelayed) to, TopicConfiguration topic, ReadOnlySpan<byte> item, in ItemOrigin origin, in StationEvent cause, long nowMs)
+        string station, string? relayGroup, TopicConfiguration topic, ReadOnlySpan<byte> item, in ItemOrigin origin, in StationEvent cause, long nowMs)
     {
+        var to = (Station: station, IsRelayed: relayGroup is not null);
         var ofRecord = origin with { Index = 0 };
         if (!newest.TryGetValue(to, out var open) || open.Origin != ofRecord || (!to.IsRelayed && open.Bytes + item.Length > EventBytesMax))
         {
@@ -107,7 +107,7 @@ internal sealed class DeviceMessages(ShardSettings settings, ShardOutputs output
             open = (NewRecord(to.Station, origin, cause), ofRecord, 0);
             if (devices is not null && settings.ReportsLogEnds)
                 open.Record.Order = EventOrder.Of(outputs.Clocks.Of(devices).KeyAt(nowMs) with { Index = index });
-            pending.Add((open.Record, to.IsRelayed ? RelayGroupOf(topic.SourceName) : devices?.Name));
+            pending.Add((open.Record, relayGroup ?? devices?.Name));
         }
 
         Append(open.Record, topic, item, origin);
@@ -116,8 +116,10 @@ internal sealed class DeviceMessages(ShardSettings settings, ShardOutputs output
     }
 
     // After its last lookup was removed, an item must not overtake the earlier items of its device.
-    private string? RelayGroupOf(string source)
+    private string? RelayGroupOf(TopicConfiguration topic, in StationEvent cause)
     {
+        if (!settings.ReportsLogEnds || cause.Replay is not null) return null;
+        var source = topic.SourceName;
         if (merged.Count > 0 && merged.TryGetValue(source, out var devices)) return devices.Name;
         foreach (var retired in outputs.Channels.Retired)
             if (retired.Sources.Contains(source) && outputs.HasEventsFor(outputs.Shard.Value, MessageChannel.OfGroup(retired.Group))) return retired.Group;
