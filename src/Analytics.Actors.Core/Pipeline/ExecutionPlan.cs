@@ -37,6 +37,7 @@ internal sealed class ExecutionPlans
     private readonly Dictionary<string, ModuleConfiguration[]> readers;
     private readonly Dictionary<string, ExecutionPlan> byTopic = new(StringComparer.Ordinal);
     private readonly Dictionary<string, ExecutionPlan> bySource = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, ExecutionPlan> byModule;
 
     public ExecutionPlans(PipelineConfiguration pipeline)
     {
@@ -57,7 +58,11 @@ internal sealed class ExecutionPlans
         foreach (var topic in pipeline.Topics.Values)
             byTopic[topic.Name] = topic.Triggers ? Of(enabled.Where(module => module.IsTriggeredBy(topic.Name))) : ExecutionPlan.None;
         foreach (var (name, source) in pipeline.Sources) bySource[name] = Of(source.Readers.Select(reader => reader.Name));
+        byModule = enabled.ToDictionary(module => module.Name, module => Of([module]), StringComparer.Ordinal);
     }
+
+    /// <summary>Returns the execution plan that starts with a call of the module. It is empty for a disabled or unknown module.</summary>
+    public ExecutionPlan OfModule(string module) => byModule.GetValueOrDefault(module, ExecutionPlan.None);
 
     /// <summary>Returns the execution plan for a record of the topic.</summary>
     public ExecutionPlan Of(string topic) => byTopic.GetValueOrDefault(topic, ExecutionPlan.None);

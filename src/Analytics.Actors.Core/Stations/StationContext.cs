@@ -17,7 +17,6 @@ namespace Analytics.Actors.Core.Stations;
 /// </summary>
 internal sealed class StationContext
 {
-    private readonly Dictionary<string, ExecutionPlan> plansByModule = new(StringComparer.Ordinal);
     private readonly Dictionary<string, ExecutionPlan> plansByTopics = new(StringComparer.Ordinal);
     private readonly Dictionary<string, InputCache> inputCaches = new(StringComparer.Ordinal);
     private readonly StationTimers[] timers;
@@ -77,13 +76,6 @@ internal sealed class StationContext
 
     /// <summary>Locates the field in which stations report their time zone; null if none is configured.</summary>
     internal FieldLocator? ZoneField { get; }
-
-    /// <summary>Returns the execution plan that starts with a call triggered by an interval or an event-time window.</summary>
-    public ExecutionPlan PlanOf(ModuleConfiguration module)
-    {
-        if (!plansByModule.TryGetValue(module.Name, out var plan)) plansByModule.Add(module.Name, plan = Pipeline.Plans.Of([module]));
-        return plan;
-    }
 
     /// <summary>Returns the execution plan for a change of several topics at once.</summary>
     public ExecutionPlan PlanOf(IReadOnlyList<string> topics)

@@ -85,7 +85,7 @@ internal static class StationSpans
 
         var pinned = new CapturedTopic[entries.Length];
         for (var index = 0; index < pinned.Length; index++) pinned[index] = Inputs.Pin(module.Topics[index].Topic, entries[index], clockMs);
-        var plan = station.Context.PlanOf(module.Module);
+        var plan = station.Context.Pipeline.Plans.OfModule(module.Module.Name);
         station.Calls.Begin(station, plan, [], pinned, recordMs ?? clockMs, nowMs, new EventSpan(span.StartMs, span.EndMs, revision));
     }
 }

@@ -186,7 +186,7 @@ internal sealed class ShardSuspensions(
     private void ReleaseCaughtUp()
     {
         var lagging = calls.Pending.Where(call => call.Trigger.Id < roundEnd).Select(call => call.Trigger.Module).ToHashSet(StringComparer.Ordinal);
-        paused.RemoveAll(module => !settings.Pipeline.Plans.Of([module]).Steps.Any(step => lagging.Contains(step.Module.Name)));
+        paused.RemoveAll(module => !settings.Pipeline.Plans.OfModule(module.Name).Steps.Any(step => lagging.Contains(step.Module.Name)));
     }
 
     private bool HasCaughtUp(long nowMs)

@@ -20,8 +20,7 @@ internal sealed record ReportEvidence(FailureEvidence Evidence) : SupervisorEffe
     public IEnumerable<SupervisorEffect> WithDependents(PipelineConfiguration pipeline)
     {
         yield return this;
-        if (!pipeline.Modules.TryGetValue(ModuleName, out var failing)) yield break;
-        foreach (var module in pipeline.Plans.Of([failing]).Steps.Select(step => step.Module))
+        foreach (var module in pipeline.Plans.OfModule(ModuleName).Steps.Select(step => step.Module))
         {
             if (module.Name != ModuleName) yield return new ReportFailingDependency(module.Name);
             if (module.Handler is { } handler) yield return new ReportFailingDependency(handler.Name);

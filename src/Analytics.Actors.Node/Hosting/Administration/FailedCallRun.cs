@@ -132,7 +132,7 @@ internal sealed class FailedCallRun(DeadLetterRequest request, ReplayShard shard
         // If the dependency's dead letter is gone, only the pipeline tells its module.
         var isOrphan = call.Reason.Code == DeadLetter.CallSkipped && (own.Count == 0 || own.Contains(null));
         return isOrphan && filter == new DeadLetterFilter { Module = filter.Module } && pipeline.Modules.TryGetValue(filter.Module ?? "", out var module)
-            && pipeline.Plans.Of([module]).Find(call.Call.Module) is not null;
+            && pipeline.Plans.OfModule(module.Name).Find(call.Call.Module) is not null;
     }
 
     private bool Matches(StoredDeadLetter stored) => named?.Contains(stored.Id) ?? filter.Matches(stored);

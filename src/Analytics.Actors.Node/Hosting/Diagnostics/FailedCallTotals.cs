@@ -56,5 +56,5 @@ internal sealed record FailedCallTotals(string Module, IReadOnlyList<CallGroupRo
 
     // The module and its dependents.
     private List<ModuleConfiguration> Affected(PipelineConfiguration pipeline) =>
-        pipeline.Modules.TryGetValue(Module, out var module) ? [.. pipeline.Plans.Of([module]).Steps.Select(step => step.Module)] : [];
+        [.. pipeline.Plans.OfModule(Module).Steps.Select(step => step.Module)];
 }

@@ -489,7 +489,7 @@ internal sealed class StationDiagnosis
     }
 
     private bool IsNeededBy(ModuleConfiguration module, string other) =>
-        pipeline.Modules.TryGetValue(other, out var first) && pipeline.Plans.Of([first]).Find(module.Name) is not null;
+        pipeline.Plans.OfModule(other).Find(module.Name) is not null;
 
     private bool HasResult(ModuleConfiguration module) =>
         windows.GetValueOrDefault(module.OutputTopic) is { IsEmpty: false } || station.Results.Any(result => result.Module == module.Name);
