@@ -32,7 +32,7 @@ internal sealed class FailedCallRun(DeadLetterRequest request, ReplayShard shard
     private readonly HashSet<DeadLetterId>? named = request.Ids?.ToHashSet();
     private readonly HashSet<DeadLetterId> done = [];
     private readonly List<(string Id, string Why)> refused = [];
-    private readonly HashSet<string> warnings = new(StringComparer.Ordinal);
+    private readonly HashSet<string> warnings = new(StringComparer.Ordinal), modulesWithResults = new(StringComparer.Ordinal);
     private int left = request.Limit ?? int.MaxValue, unlisted;
     private bool hasMore;
 
@@ -65,6 +65,7 @@ internal sealed class FailedCallRun(DeadLetterRequest request, ReplayShard shard
         // The id of a closed call is no mistake if it has selected open dependents.
         foreach (var closed in given.Where(stored => stored is { State: not DeadLetterState.Open, DeadLetter.Call: not null } && done.Count == 0))
             Refuse(closed.Id, DeadLetterService.DescribeClosed(closed));
+        foreach (var module in modulesWithResults) WarnOfDependents(pipeline.Modules[module]);
         return new DeadLetterReceipt([.. done], refused, hasMore) { Unlisted = unlisted, Warnings = [.. warnings] };
     }
 
@@ -155,7 +156,7 @@ internal sealed class FailedCallRun(DeadLetterRequest request, ReplayShard shard
             var module = pipeline.Modules[name];
             var outcomes = await runner.RunAsync(module, needed.ConvertAll(call => call.ToCall()), cancellation).ConfigureAwait(false);
             replayed.AddRange(needed.Zip(outcomes, (call, outcome) => call.Complete(Check(module, call, outcome))));
-            if (Array.Exists(outcomes, outcome => outcome.Kind == CallOutcomeKind.Result)) WarnOfDependents(module);
+            if (Array.Exists(outcomes, outcome => outcome.Kind == CallOutcomeKind.Result)) modulesWithResults.Add(module.Name);
         }
 
         if (replayed.Count > 0) await shard.CommitAsync(new CallsReplayed(shard.Epoch, name, replayed, request.By), cancellation).ConfigureAwait(false);
