@@ -601,6 +601,10 @@ internal sealed record ModuleConfiguration
     /// True if one of <see cref="RequiredTopics"/> with data makes the input complete. If false, all of them must have data.
     /// </summary>
     public bool RequiresAny { get; init; }
+
+    /// <summary>Returns true if the input is complete although this number of <see cref="RequiredTopics"/> has no data.</summary>
+    public bool IsCompleteWithout(int missing) => missing == 0 || (RequiresAny && missing < RequiredTopics.Count);
+
     public required IReadOnlyList<string> RequiredTopics { get; init; }
     public IncompletePolicy OnIncomplete { get; init; } = IncompletePolicy.Call;
     public long IncompleteDelayMs { get; init; } = 2_000;

@@ -46,8 +46,7 @@ internal sealed class KeptCall
         {
             if (State.Call.FailedDependencies.Count == 0) return true;
             var missing = State.Call.Topics.Count(topic => topic.Status == (int)TopicStatus.Missing && Module!.RequiredTopics.Contains(topic.Topic));
-            var isReady = missing == 0 || (Module!.RequiresAny && missing < Module.RequiredTopics.Count);
-            return !State.Call.Unrequested && (isReady || Module!.OnIncomplete == IncompletePolicy.Call);
+            return !State.Call.Unrequested && (missing == 0 || Module!.IsCompleteWithout(missing) || Module.OnIncomplete == IncompletePolicy.Call);
         }
     }
 

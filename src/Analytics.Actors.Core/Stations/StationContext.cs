@@ -40,9 +40,7 @@ internal sealed class StationContext
         Derived = new DerivedItems(settings, outputs);
         ZoneField = pipeline.StationTimeZone is { } zone ? new FieldLocator([zone.Member]) : null;
         Modules = pipeline.Modules.Values.Where(module => module.Enabled).ToDictionary(module => module.Name, StringComparer.Ordinal);
-        SpanModules = Modules.Values.Where(module => module.Span is not null).Select(module => new SpanModule(
-            module, [.. module.SpanTopics.Select(topic => (topic, PipelineRules.SpanName(topic, module.Name)))
-                .Where(topic => pipeline.Spans.ContainsKey(topic.Item2))])).ToArray();
+        SpanModules = Modules.Values.Where(module => module.Span is not null).Select(module => SpanModule.Of(pipeline, module)).ToArray();
         IntervalModules = Modules.Values.Where(module => module.IntervalMs is not null).ToList();
         ForecastModules = [.. Modules.Values.Where(module => module.Forecast is not null)];
         Scores = new ShardScores(pipeline);

@@ -73,7 +73,7 @@ internal sealed class OfflineSummary(PipelineConfiguration pipeline, string? fil
         }
 
         var missing = module.RequiredTopics.Where(topic => !HasData(topic)).ToList();
-        if (missing.Count > 0 && module.OnIncomplete == IncompletePolicy.Wait && (!module.RequiresAny || missing.Count == module.RequiredTopics.Count))
+        if (module.OnIncomplete == IncompletePolicy.Wait && !module.IsCompleteWithout(missing.Count))
             return $"It waits for data of its required topics {string.Join(", ", missing)}. Add records of these topics.";
         if (module.TriggerTopics is { } triggers && module.IntervalMs is null && !triggers.Any(HasData))
             return $"There are no records of the topics that trigger it ({string.Join(", ", triggers)}).";

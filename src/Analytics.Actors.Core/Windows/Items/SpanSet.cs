@@ -4,7 +4,13 @@ using Analytics.Actors.Core.Times;
 namespace Analytics.Actors.Core.Windows.Items;
 
 /// <summary>A module that runs per event-time window, with its input topics and the windows that collect their entries.</summary>
-internal sealed record SpanModule(ModuleConfiguration Module, (string Topic, string Window)[] Topics);
+internal sealed record SpanModule(ModuleConfiguration Module, (string Topic, string Window)[] Topics)
+{
+    public static SpanModule Of(PipelineConfiguration pipeline, ModuleConfiguration module) => new(
+        module,
+        [.. module.SpanTopics.Select(topic => (topic, Window: PipelineRules.SpanName(topic, module.Name)))
+            .Where(one => pipeline.Spans.ContainsKey(one.Window))]);
+}
 
 /// <summary>A span and the time at which its module is due.</summary>
 /// <param name="DueMs">It is <see cref="long.MinValue"/> if entries have moved the watermark of every topic past the span.</param>

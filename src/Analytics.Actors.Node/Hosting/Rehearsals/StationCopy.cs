@@ -68,7 +68,7 @@ internal sealed class StationCopy
         var isTriggered = span is not null || module.IntervalMs is not null
             || Array.Exists(topics, topic => topic is { Status: not TopicStatus.Missing, IsStale: false } && pipeline.Triggers(topic.Topic, module));
         var missing = topics.Count(topic => topic.Status == TopicStatus.Missing && module.RequiredTopics.Contains(topic.Topic));
-        var isReady = missing == 0 || (module.RequiresAny && missing < module.RequiredTopics.Count) || module.OnIncomplete == IncompletePolicy.Call;
+        var isReady = module.IsCompleteWithout(missing) || module.OnIncomplete == IncompletePolicy.Call;
         return isTriggered && isReady ? ForRehearsal(module, new CapturedInput(timeMs, topics).ToModuleInput(stored.Id, span, default)) : null;
     }
 
@@ -89,11 +89,11 @@ internal sealed class StationCopy
     // Closed event-time windows are not kept, so the module gets the entries that an open one has so far.
     private (EventSpan? Span, Dictionary<string, TopicWindow?> Entries) OldestSpanOf(ModuleConfiguration module)
     {
-        var topics = module.SpanTopics.Select(topic => (Topic: topic, Window: PipelineRules.SpanName(topic, module.Name)))
-            .Where(one => pipeline.Spans.ContainsKey(one.Window)).ToArray();
+        var spanModule = SpanModule.Of(pipeline, module);
+        var topics = spanModule.Topics;
         NamedItems<TopicWindow> loaded = default;
         foreach (var (_, window) in topics) loaded.Set(Load(pipeline.Spans[window]));
-        var spans = new SpanSet(loaded, new SpanModule(module, topics));
+        var spans = new SpanSet(loaded, spanModule);
         return spans.OldestOpen() is { } open && spans.Close(open, timeMs) is var (entries, revision)
             ? (new EventSpan(open.StartMs, open.EndMs, revision), topics.Select(one => one.Topic).Zip(entries).ToDictionary()) : (null, []);
     }

@@ -378,7 +378,7 @@ internal static class StationViews
     public static List<string> Missing(ModuleConfiguration module, Predicate<string> has)
     {
         var missing = module.RequiredTopics.Where(topic => !has(topic)).ToList();
-        return module.RequiresAny && missing.Count < module.RequiredTopics.Count ? [] : missing;
+        return module.IsCompleteWithout(missing.Count) ? [] : missing;
     }
 
     private static OpenPeriod FirstPeriodOf(TopicWindow window, long closedMs)
