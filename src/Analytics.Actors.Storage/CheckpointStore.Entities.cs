@@ -39,12 +39,7 @@ internal abstract partial class CheckpointStore
     public ValueTask<IReadOnlyList<EntityState>> ReadBySuffixAsync(
         ShardId shard, EntityKind kind, IReadOnlyList<string> suffixes, CancellationToken cancellation) => ReadWithChangesAsync(
         shard, kind, keys: null,
-        async (session, patches, changed) =>
-        {
-            changed.RemoveAll(entity => !suffixes.Any(suffix => entity.Key.EndsWith(suffix, StringComparison.Ordinal)));
-            return ShardChanges.Merge(
-                await ShardStateReader.ReadBySuffixAsync(session, patches, shard, kind, suffixes).ConfigureAwait(false), changed);
-        },
+        (session, patches, changed) => MergeBySuffixAsync(session, patches, changed, shard, kind, suffixes),
         cancellation);
 
     /// <summary>Returns the keys of <see cref="ReadBySuffixAsync"/> without reading the states.</summary>
@@ -55,13 +50,19 @@ internal abstract partial class CheckpointStore
             shard, kind, keys: null,
             async (session, _, changed) =>
             {
-                changed.RemoveAll(entity => !suffixes.Any(suffix => entity.Key.EndsWith(suffix, StringComparison.Ordinal)));
-                found = ShardChanges.Merge(await ShardStateReader.ReadBySuffixAsync(session, null, shard, kind, suffixes).ConfigureAwait(false), changed);
+                found = await MergeBySuffixAsync(session, patches: null, changed, shard, kind, suffixes).ConfigureAwait(false);
                 // A patch cannot be applied to a row without its state.
                 return [];
             },
             cancellation).ConfigureAwait(false);
         return [.. found.Select(entity => entity.Key)];
+    }
+
+    private static async ValueTask<IReadOnlyList<EntityState>> MergeBySuffixAsync(
+        StoreSession session, PatchReader? patches, List<EntityState> changed, ShardId shard, EntityKind kind, IReadOnlyList<string> suffixes)
+    {
+        changed.RemoveAll(entity => !suffixes.Any(suffix => entity.Key.EndsWith(suffix, StringComparison.Ordinal)));
+        return ShardChanges.Merge(await ShardStateReader.ReadBySuffixAsync(session, patches, shard, kind, suffixes).ConfigureAwait(false), changed);
     }
 
     private async ValueTask<IReadOnlyList<EntityState>> ReadWithChangesAsync(
