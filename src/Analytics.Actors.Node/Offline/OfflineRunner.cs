@@ -37,13 +37,9 @@ internal sealed class OfflineRunner : VirtualTimeNode
     public OfflineGroups Groups { get; }
 
     /// <summary>Applies a record of a source topic at the current virtual time.</summary>
-    /// <param name="value">Null for a tombstone.</param>
-    public void Record(
-        TopicPartition partition, long offset, long timestampMs, ReadOnlyMemory<byte>? value, string? origin = null,
-        ReadOnlyMemory<byte>? key = null,
-        IReadOnlyList<RecordHeader>? headers = null, EncodedValue? encoded = null)
+    public void Record(in LogRecord given, IReadOnlyList<RecordHeader>? headers = null, EncodedValue? encoded = null)
     {
-        var record = ToRecord(new LogRecord(partition, offset, timestampMs, value ?? default, key, origin, HasValue: value is not null), headers, encoded);
+        var record = ToRecord(given, headers, encoded);
         observer.OnRecord(record);
         Apply(record);
     }

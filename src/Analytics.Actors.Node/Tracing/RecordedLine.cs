@@ -79,21 +79,18 @@ internal sealed record RecordedLine(long Line, string? Topic, byte[]? Value)
     }
 
     /// <inheritdoc cref="OfflineRunner.ReadAhead"/>
-    public void ReadAheadIn(OfflineRunner runner)
-    {
-        var key = Key is null ? default(ReadOnlyMemory<byte>?) : Key;
-        var record = new LogRecord(new TopicPartition(Topic!, Partition!.Value), Offset!.Value, TimestampMs!.Value, Value, key, HasValue: Value is not null);
-        runner.ReadAhead(record, Headers, Encoded);
-    }
+    public void ReadAheadIn(OfflineRunner runner) => runner.ReadAhead(ToLogRecord(), Headers, Encoded);
 
     /// <summary>Applies this record or time step. A record must have its topic, partition, offset and timestamp.</summary>
     public void ApplyTo(OfflineRunner runner)
     {
-        if (!IsRecord) runner.Advance(AdvanceMs ?? PauseMs ?? 0);
-        else
-        {
-            runner.Record(new TopicPartition(Topic!, Partition!.Value), Offset!.Value, TimestampMs!.Value,
-                Value is null ? default(ReadOnlyMemory<byte>?) : Value, Origin, Key is null ? default(ReadOnlyMemory<byte>?) : Key, Headers, Encoded);
-        }
+        if (IsRecord) runner.Record(ToLogRecord(), Headers, Encoded);
+        else runner.Advance(AdvanceMs ?? PauseMs ?? 0);
+    }
+
+    private LogRecord ToLogRecord()
+    {
+        var key = Key is null ? default(ReadOnlyMemory<byte>?) : Key;
+        return new LogRecord(new TopicPartition(Topic!, Partition!.Value), Offset!.Value, TimestampMs!.Value, Value, key, Origin, HasValue: Value is not null);
     }
 }

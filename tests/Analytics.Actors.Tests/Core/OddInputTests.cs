@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tests.Core.Pipeline;
@@ -78,8 +79,8 @@ public class OddInputTests
         var observer = new TraceObserver(pipeline, new Dictionary<string, IModule>(), new HashSet<string>(),
             line => reasons.AddRange(line.Where(field => field.Name == "reason").Select(field => field.Value)));
         var trace = new OfflineRunner(pipeline, observer, CoreNode.StartMs);
-        trace.Record(new("T", 0), 0, CoreNode.StartMs, """{"stationId":"ab"}"""u8.ToArray());
-        trace.Record(new("T", 0), 1, CoreNode.StartMs, """{"stationId":"AB"}"""u8.ToArray());
+        trace.Record(new LogRecord(new("T", 0), 0, CoreNode.StartMs, """{"stationId":"ab"}"""u8.ToArray()));
+        trace.Record(new LogRecord(new("T", 0), 1, CoreNode.StartMs, """{"stationId":"AB"}"""u8.ToArray()));
         reasons.ShouldBe(["id-case"]);
     }
 

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Node.Offline;
 
 namespace Analytics.Actors.Tests.Core.Forecasts;
@@ -59,7 +60,7 @@ internal sealed record SessionTable(IReadOnlyList<TableSession> Sessions)
         {
             runner.AdvanceTo(session.EndMs);
             var row = new { stationId = session.Station, id, gun = session.Gun, start = session.StartMs, end = session.EndMs, kwh = session.Kwh };
-            runner.Record(new TopicPartition("SESSIONS", 0), id, runner.NowMs, JsonSerializer.SerializeToUtf8Bytes(row));
+            runner.Record(new LogRecord(new TopicPartition("SESSIONS", 0), id, runner.NowMs, JsonSerializer.SerializeToUtf8Bytes(row)));
         }
 
         runner.Advance(HourMs + OfflineRunner.SettleMs);

@@ -77,7 +77,7 @@ public class RecordFuzzTests
         {
             if (offset % 1_000 == 0) trace = new OfflineRunner(pipeline, observer, CoreNode.StartMs, 2);
             value = Next(random);
-            trace.Record(new TopicPartition($"T{random.Next(Topics.Length)}", 0), offset, trace.NowMs, value);
+            trace.Record(new LogRecord(new TopicPartition($"T{random.Next(Topics.Length)}", 0), offset, trace.NowMs, value));
             trace.Advance(random.Next(500));
         }
 

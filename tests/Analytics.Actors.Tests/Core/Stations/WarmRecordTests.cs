@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Tests.Core.Pipeline;
@@ -174,7 +175,7 @@ public class WarmRecordTests
         {
             var timeMs = StartMs + minute * Minute + 1_000;
             Runner.AdvanceTo(timeMs);
-            Runner.Record(new TopicPartition(topic, 0), offset++, timeMs, Encoding.UTF8.GetBytes(value), key: "S1"u8.ToArray(), headers: headers);
+            Runner.Record(new LogRecord(new TopicPartition(topic, 0), offset++, timeMs, Encoding.UTF8.GetBytes(value), "S1"u8.ToArray()), headers);
         }
 
         public string LastInput(string module)

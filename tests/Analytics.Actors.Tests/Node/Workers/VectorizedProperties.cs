@@ -5,6 +5,7 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Node.Offline;
 
 namespace Analytics.Actors.Tests.Node.Workers;
@@ -64,7 +65,7 @@ public sealed partial class VectorizedProperties
         for (var offset = 0; offset < 8; offset++)
         {
             var items = Enumerable.Range(0, 60).Where(_ => random.Next(3) > 0).Select(station => new { stationId = $"S{station}", value = random.Next(99) });
-            runner.Record(new TopicPartition("T", 0), offset, runner.NowMs, JsonSerializer.SerializeToUtf8Bytes(items.ToList()));
+            runner.Record(new LogRecord(new TopicPartition("T", 0), offset, runner.NowMs, JsonSerializer.SerializeToUtf8Bytes(items.ToList())));
             runner.Advance(random.Next(3_000));
         }
 

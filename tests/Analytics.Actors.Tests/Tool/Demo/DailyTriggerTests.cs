@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Offline;
@@ -87,7 +88,7 @@ public sealed class DailyTriggerTests
         {
             runner.AdvanceTo(frame.TimestampMs);
             var key = Encoding.UTF8.GetBytes(frame.Key!);
-            runner.Record(new TopicPartition(frame.Topic, 0), offset, frame.TimestampMs, frame.Value, key: key);
+            runner.Record(new LogRecord(new TopicPartition(frame.Topic, 0), offset, frame.TimestampMs, frame.Value, Key: key));
         }
 
         // The last day must end, and the lateness of its window must pass.

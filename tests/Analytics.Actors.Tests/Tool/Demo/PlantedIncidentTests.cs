@@ -3,6 +3,7 @@ using System.Text.Json;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Samples;
@@ -75,7 +76,7 @@ public sealed class PlantedIncidentTests
         foreach (var (offset, frame) in frames.Concat(shutdown).Index())
         {
             runner.AdvanceTo(frame.TimestampMs);
-            runner.Record(new TopicPartition(frame.Topic, 0), offset, frame.TimestampMs, frame.Value, key: Encoding.UTF8.GetBytes(frame.Key!));
+            runner.Record(new LogRecord(new TopicPartition(frame.Topic, 0), offset, frame.TimestampMs, frame.Value, Key: Encoding.UTF8.GetBytes(frame.Key!)));
         }
 
         var results = module.Results;

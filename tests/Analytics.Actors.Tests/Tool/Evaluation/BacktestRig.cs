@@ -3,6 +3,7 @@ using System.Text.Json;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Tool.Evaluation;
 
@@ -64,7 +65,7 @@ internal sealed class BacktestRig
         var timeMs = StartMs + (long)(period * periodMs);
         runner.AdvanceTo(timeMs + delayPeriods * periodMs);
         var row = new { stationId = station, time = DateTime.UnixEpoch.AddMilliseconds(timeMs), kw };
-        runner.Record(new TopicPartition("LOAD", 0), offset++, runner.NowMs, JsonSerializer.SerializeToUtf8Bytes(row));
+        runner.Record(new LogRecord(new TopicPartition("LOAD", 0), offset++, runner.NowMs, JsonSerializer.SerializeToUtf8Bytes(row)));
     }
 
     public IReadOnlyList<ModuleEvaluation> Finish()

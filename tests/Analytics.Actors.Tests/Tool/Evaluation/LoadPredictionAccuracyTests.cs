@@ -2,6 +2,7 @@ using System.Text.Json;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Samples;
 using Analytics.Actors.Tests.Core.Pipeline;
@@ -86,7 +87,7 @@ public class LoadPredictionAccuracyTests(ITestOutputHelper output)
             foreach (var (station, values) in load.Index())
             {
                 var row = new { stationId = $"S{station}", time = TimeMs(hour), outputPowerPerStationAvg = values[hour] };
-                runner.Record(new TopicPartition("LOAD", 0), offset++, runner.NowMs, JsonSerializer.SerializeToUtf8Bytes(row));
+                runner.Record(new LogRecord(new TopicPartition("LOAD", 0), offset++, runner.NowMs, JsonSerializer.SerializeToUtf8Bytes(row)));
             }
         }
 

@@ -3,6 +3,7 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Tests.Core.Forecasts;
 using Analytics.Actors.Tool.Evaluation;
@@ -105,7 +106,7 @@ public sealed class SessionLabelTests
         var node = new Recorder(1);
         var runner = new OfflineRunner(new SessionTable([]) { Horizon = 1 }.Pipeline, node, StartMs + 1_000 * HourMs, skipsIdleWork: true);
         var row = new { stationId = "S", id = 1, start = StartMs, end = StartMs + HourMs / 2, kwh = 5 };
-        runner.Record(new TopicPartition("SESSIONS", 0), 0, runner.NowMs, JsonSerializer.SerializeToUtf8Bytes(row));
+        runner.Record(new LogRecord(new TopicPartition("SESSIONS", 0), 0, runner.NowMs, JsonSerializer.SerializeToUtf8Bytes(row)));
         runner.Advance(100 * HourMs);
         node.CallsMs.ShouldBe([StartMs + 1_000 * HourMs + HourMs / 2 + 5_000]);
     }

@@ -2,6 +2,7 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Simulation;
@@ -188,8 +189,8 @@ public sealed class ReliabilityProperties
         foreach (var (offset, record) in planted.Records.Index())
         {
             runner.AdvanceTo(record.TimestampMs);
-            runner.Record(new TopicPartition("frames", 0), offset, record.TimestampMs, System.Text.Encoding.UTF8.GetBytes(record.Frame),
-                key: System.Text.Encoding.UTF8.GetBytes(record.Charger));
+            runner.Record(new LogRecord(new TopicPartition("frames", 0), offset, record.TimestampMs, System.Text.Encoding.UTF8.GetBytes(record.Frame),
+                Key: System.Text.Encoding.UTF8.GetBytes(record.Charger)));
         }
 
         return observer.Inputs;

@@ -5,6 +5,7 @@ using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Tests.Core.Charging.Ocpp;
 using Analytics.Actors.Tests.Core.Pipeline;
@@ -97,7 +98,7 @@ public sealed class UptimeQuirkProperties(ITestOutputHelper output)
         foreach (var (offset, (minute, text)) in charger.Frames.Index())
         {
             runner.AdvanceTo(OcppFrames.Ms(minute));
-            runner.Record(new TopicPartition("frames", 0), offset, runner.NowMs, Encoding.UTF8.GetBytes(text), key: key);
+            runner.Record(new LogRecord(new TopicPartition("frames", 0), offset, runner.NowMs, Encoding.UTF8.GetBytes(text), Key: key));
         }
 
         runner.Advance(OfflineRunner.SettleMs);
