@@ -32,7 +32,7 @@ internal static class ModuleReader
 
     public static readonly ModuleCode UptimeCode = new(ModuleLanguage.CSharp, "Analytics.Actors.Samples.dll", "Analytics.Actors.Samples.Reliability");
 
-    private const string OutputPrefix = "MODULE-OUTPUT-";
+    internal const string OutputPrefix = "MODULE-OUTPUT-";
     private const int RetriesMax = 100, DefaultMaxStations = 1_000, MaxStationsMax = 100_000;
 
     public static IReadOnlyDictionary<string, ModuleDraft> ReadAll(ConfigurationObject section)

@@ -21,10 +21,13 @@ internal sealed class ImportLog(ImportSource source)
     /// <summary>Converts a number that the file holds as text, as the default of an environment variable is.</summary>
     public static JsonNode? AsNumber(JsonNode? value) => long.TryParse(Text(value), CultureInfo.InvariantCulture, out var number) ? number : value?.DeepClone();
 
+    /// <summary>Returns true if a key is set to None. An unknown value also has no JSON.</summary>
+    public bool IsNone(string key, JsonNode? value) => value is null && !IsUnknown(key);
+
     /// <summary>Returns true and records the outcome if a key is set to None.</summary>
     public bool SkipsNone(string key, JsonNode? value)
     {
-        if (value is not null || IsUnknown(key)) return false;
+        if (!IsNone(key, value)) return false;
         NotNeeded(key, "the value is None, so the default applies");
         return true;
     }

@@ -46,16 +46,19 @@ internal sealed class KafkaImport(ImportLog log)
             return;
         }
 
+        if (key is "sasl_plain_password" or "ssl_password" or "sasl_password")
+        {
+            var variable = $"ANALYTICS__Kafka__Common__{(key == "ssl_password" ? "ssl_key_password" : "sasl_password")}";
+            log.Refuse(path, $"secrets are not imported. Set the environment variable {variable}");
+            return;
+        }
+
+        var isFixed = key is "enable_auto_commit" or "acks";
+        if (!isFixed && log.SkipsNone(path, value)) return;
         var text = Text(value);
         var isUnknown = log.IsUnknown(path);
         switch (key)
         {
-            case "sasl_plain_password" or "ssl_password" or "sasl_password":
-                log.Refuse(path,
-                    "secrets are not imported. Set the environment variable "
-                        + $"ANALYTICS__Kafka__Common__{(key == "ssl_password" ? "ssl_key_password" : "sasl_password")}"); break;
-            case not ("enable_auto_commit" or "acks") when value is null
-                && !isUnknown: log.NotNeeded(path, "the value is None, so the default applies"); break;
             case "bootstrap_servers":
                 var servers = value is JsonArray list ? string.Join(',', list.Select(Text)) : text;
                 if (!isUnknown && kafka["bootstrapServers"] is { } known && known.GetValue<string>() != servers)

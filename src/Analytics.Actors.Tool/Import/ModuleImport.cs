@@ -19,7 +19,7 @@ internal sealed record CallbackPlace(string Module, string File, bool HasInput)
 /// <param name="models">The shipped modules that the user has asked for.</param>
 internal sealed class ModuleImport(ImportLog log, JsonObject shipped, IReadOnlyList<string> models)
 {
-    private const string DefaultPrefix = "MODULE-OUTPUT-";
+    private const string DefaultPrefix = ModuleReader.OutputPrefix;
 
     private readonly OrderedDictionary<string, Draft> modules = new(StringComparer.Ordinal);
     private string prefix = DefaultPrefix;

@@ -54,7 +54,7 @@ internal sealed class TopicImport(ImportLog log, JsonObject shipped, ModuleImpor
 
     public void TakeExpiry(string path, JsonNode? value)
     {
-        if (own.Count == 0 || (value is null && !log.IsUnknown(path)))
+        if (own.Count == 0 || log.IsNone(path, value))
             log.NotNeeded(path, "each shipped topic sets its own \"ttl\", or has none because its data arrives monthly");
         else log.Take(path, $"pipeline: \"ttl\" of {string.Join(", ", own)}", () => own.ForEach(name => Topics[name]!["ttl"] = $"{Text(value)}s"));
     }

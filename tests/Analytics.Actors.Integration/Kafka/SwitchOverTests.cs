@@ -134,7 +134,7 @@ public sealed class SwitchOverTests(SharedKafka kafka)
         consumer.Commit(offsets.Select(committed => new TopicPartitionOffset(topic, committed.Partition, committed.Offset)));
     }
 
-    // Imports a service, and lets the built-in module evaluation_model stand in for its callback.
+    // Imports a service, and replaces its callback with the built-in module evaluation_model.
     private async Task<Cluster> StartAsync(string reset, params string[] settings)
     {
         using var folder = new TestFolder();
