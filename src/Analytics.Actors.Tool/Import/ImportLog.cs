@@ -47,16 +47,16 @@ internal sealed class ImportLog(ImportSource source)
     }
 
     /// <summary>Runs the action, unless the key's value is unknown.</summary>
-    public void Take(string key, string to, Action take, string? variable = null)
+    public void Take(string key, ImportTarget to, Action take, string? variable = null)
     {
         if (IsUnknown(key))
         {
-            NotKnown(key, to, variable);
+            NotKnown(key, to.Text, variable);
             return;
         }
 
         take();
-        Keys.Add(new ImportedKey(key, KeyOutcome.Taken, to, variable));
+        Keys.Add(new ImportedKey(key, KeyOutcome.Taken, to.Text, variable) { Target = to });
     }
 
     public void NotKnown(string key, string to, string? variable = null) => Keys.Add(new ImportedKey(key, KeyOutcome.NotKnown, to, variable));

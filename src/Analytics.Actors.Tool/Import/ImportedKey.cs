@@ -19,4 +19,8 @@ internal enum KeyOutcome
 /// <summary>One key of a Python configuration, with the outcome of its import.</summary>
 /// <param name="Key">The key's dot-separated path.</param>
 /// <param name="Variable">The environment variable that sets the key for a node; null if there is none.</param>
-internal sealed record ImportedKey(string Key, KeyOutcome Outcome, string Text, string? Variable = null);
+internal sealed record ImportedKey(string Key, KeyOutcome Outcome, string Text, string? Variable = null)
+{
+    /// <summary>Set if the key was imported.</summary>
+    public ImportTarget? Target { get; init; }
+}

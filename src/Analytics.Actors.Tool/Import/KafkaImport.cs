@@ -63,18 +63,18 @@ internal sealed class KafkaImport(ImportLog log)
                 var servers = value is JsonArray list ? string.Join(',', list.Select(Text)) : text;
                 if (!isUnknown && kafka["bootstrapServers"] is { } known && known.GetValue<string>() != servers)
                     log.Refuse(path, $"all Kafka clients of a node use the same brokers, and kafka.bootstrapServers is already set to {known}");
-                else log.Take(path, "node: kafka.bootstrapServers", () => kafka["bootstrapServers"] = servers, "KAFKA_BOOTSTRAP_SERVERS");
+                else log.Take(path, ImportTarget.Node("kafka.bootstrapServers"), () => kafka["bootstrapServers"] = servers, "KAFKA_BOOTSTRAP_SERVERS");
                 break;
             case "group_id" when isUnknown:
                 isGroupUnknown = true;
                 log.NotKnown(path,
                     "pipeline: \"start\": \"group:ID\" on every source topic, which is required to resume from the old group's committed offsets");
                 break;
-            case "group_id": log.Take(path, "pipeline: \"start\" on every source topic", () => Group = text); break;
+            case "group_id": log.Take(path, ImportTarget.PipelineParts("\"start\" on every source topic"), () => Group = text); break;
             case "auto_offset_reset": TakeReset(path, text); break;
             case "ssl_check_hostname":
                 const string Check = "ssl.endpoint.identification.algorithm";
-                log.Take(path, $"node: kafka.common \"{Check}\"", () => options["common"][Check] = text is "false" or "0" ? "none" : "https",
+                log.Take(path, ImportTarget.Node($"kafka.common \"{Check}\""), () => options["common"][Check] = text is "false" or "0" ? "none" : "https",
                     OptionVariable("common", Check));
                 break;
             case "max_request_size": log.NotNeeded(
@@ -98,7 +98,7 @@ internal sealed class KafkaImport(ImportLog log)
                 path, "records are JSON"); break;
             case "partition_assignment_strategy": log.NotNeeded(
                 path, "the cluster assigns shards to nodes, and consumers do not join a consumer group"); break;
-            case "client_id": log.Take(path, "node: kafka.common \"client.id\"", () => options["common"]["client.id"] = text,
+            case "client_id": log.Take(path, ImportTarget.Node("kafka.common \"client.id\""), () => options["common"]["client.id"] = text,
                 OptionVariable("common", "client.id")); break;
             default:
                 if (section == "listener")
@@ -108,7 +108,7 @@ internal sealed class KafkaImport(ImportLog log)
                     log.Refuse(path,
                         "has no known equivalent. Put librdkafka options under kafka.common, kafka.consumer or kafka.producer");
                 else if (!isUnknown && KafkaOptionRules.Check(name, text) is { } rule) log.Refuse(path, $"{name} {rule}");
-                else log.Take(path, $"node: kafka.{where} \"{name}\"", () => options[where][name] = text, OptionVariable(where, name));
+                else log.Take(path, ImportTarget.Node($"kafka.{where} \"{name}\""), () => options[where][name] = text, OptionVariable(where, name));
                 break;
         }
     }
@@ -119,7 +119,7 @@ internal sealed class KafkaImport(ImportLog log)
         isResetUnknown |= reset is null;
         if (log.IsUnknown(path)) log.NotKnown(path, "pipeline: \"startFallback\" on every source topic");
         else if (reset is null) log.Refuse(path, $"must be \"earliest\" or \"latest\", not \"{text}\"");
-        else log.Take(path, "pipeline: where a partition without a committed offset starts", () => { });
+        else log.Take(path, ImportTarget.PipelineParts("where a partition without a committed offset starts"), () => { });
     }
 
     private static string OptionVariable(string section, string name) =>

@@ -74,7 +74,7 @@ internal sealed class ModuleImport(ImportLog log, JsonObject shipped, IReadOnlyL
     public void TakeOwnName(string path, JsonNode? value)
     {
         if (!log.IsUnknown(path) && !ModuleReader.IsModuleName(Text(value))) log.Refuse(path, "must consist of letters, digits, hyphens and underscores");
-        else log.Take(path, "pipeline: an entry of \"modules\"", () => Name(ownName = Text(value)));
+        else log.Take(path, ImportTarget.PipelineParts("an entry of \"modules\""), () => Name(ownName = Text(value)));
     }
 
     public void TakeDependencies(string section, JsonNode? value)
@@ -89,20 +89,21 @@ internal sealed class ModuleImport(ImportLog log, JsonObject shipped, IReadOnlyL
         if (log.SkipsNone(path, value)) return;
         if (value is not JsonArray && !log.IsUnknown(path)) log.Refuse(path, "must be a list of modules");
         else if (models.Contains(module)) log.NotNeeded(path, "the shipped module keeps its own dependencies");
-        else log.Take(path, $"pipeline: modules.{module}.dependsOn", () => DependOn(module, value!.AsArray().Select(Text)));
+        else log.Take(path, ImportTarget.Pipeline($"modules.{module}.dependsOn"), () => DependOn(module, value!.AsArray().Select(Text)));
     }
 
     public void TakeOutput(string module, string path, JsonNode? value)
     {
         Name(module);
-        if (!log.SkipsNone(path, value)) log.Take(path, $"pipeline: modules.{module}.output, unchanged", () => modules[module].Output = Text(value));
+        if (!log.SkipsNone(path, value)) log.Take(path, ImportTarget.Pipeline($"modules.{module}.output", ", unchanged"),
+            () => modules[module].Output = Text(value));
     }
 
     public void TakePrefix(string path, JsonNode? value)
     {
         if (log.SkipsNone(path, value)) return;
         if (Text(value) == DefaultPrefix) log.NotNeeded(path, $"the default output topic is already {DefaultPrefix} plus the module name in upper case");
-        else log.Take(path, "pipeline: \"output\" of each module whose output topic the file does not name", () => prefix = Text(value));
+        else log.Take(path, ImportTarget.PipelineParts("\"output\" of each module whose output topic the file does not name"), () => prefix = Text(value));
     }
 
     /// <summary>Adds the requested shipped modules and their dependencies.</summary>

@@ -103,7 +103,7 @@ internal sealed class PythonImport
     {
         if (!log.IsUnknown(path) && !(value is JsonValue number && number.TryGetValue(out long count) && count > 0))
             log.Refuse(path, "must be a positive integer");
-        else log.Take(path, "node: pools.default", () => node["pools"] = new JsonObject { ["default"] = value }, "ANALYTICS__Pools__default");
+        else log.Take(path, ImportTarget.Node("pools.default"), () => node["pools"] = new JsonObject { ["default"] = value }, "ANALYTICS__Pools__default");
     }
 
     private void OffsetCommit(string key, string path, JsonNode? value)
@@ -111,7 +111,7 @@ internal sealed class PythonImport
         switch (key)
         {
             case "commit_interval_seconds": log.Take(
-                path, "node: commitIntervalSeconds", () => node["commitIntervalSeconds"] = AsNumber(value),
+                path, ImportTarget.Node("commitIntervalSeconds"), () => node["commitIntervalSeconds"] = AsNumber(value),
                 "ANALYTICS__CommitIntervalSeconds"); break;
             case "commit_batch_size" or "max_commit_retries"
             or "commit_retry_delay": log.NotNeeded(
@@ -136,13 +136,13 @@ internal sealed class PythonImport
         node["log"] = section;
         switch (key)
         {
-            case "log_file": log.Take(path, "node: log.file", () => section["file"] = Text(value), "DATA_ANALYSIS_LOG"); break;
+            case "log_file": log.Take(path, ImportTarget.Node("log.file"), () => section["file"] = Text(value), "DATA_ANALYSIS_LOG"); break;
             case "max_bytes": log.Take(
-                path, "node: log.fileBytesMax", () => section["fileBytesMax"] = AsNumber(value), "ANALYTICS__Log__FileBytesMax"); break;
+                path, ImportTarget.Node("log.fileBytesMax"), () => section["fileBytesMax"] = AsNumber(value), "ANALYTICS__Log__FileBytesMax"); break;
             case "backup_count" when value is JsonValue count && count.TryGetValue<long>(out var kept):
-                log.Take(path, "node: log.filesKept, which includes the current file", () => section["filesKept"] = kept + 1); break;
+                log.Take(path, ImportTarget.Node("log.filesKept", ", which includes the current file"), () => section["filesKept"] = kept + 1); break;
             case "backup_count" when log.IsUnknown(path): log.NotKnown(path, "node: log.filesKept", "ANALYTICS__Log__FilesKept"); break;
-            case "level" or "log_level": log.Take(path, "node: log.level", () => section["level"] = Text(value), "LOG_LEVEL"); break;
+            case "level" or "log_level": log.Take(path, ImportTarget.Node("log.level"), () => section["level"] = Text(value), "LOG_LEVEL"); break;
             default: log.Refuse(path, UnknownKey); break;
         }
     }

@@ -31,7 +31,7 @@ internal sealed class TopicImport(ImportLog log, JsonObject shipped, ModuleImpor
                 case "window_size": TakeWindow(name, topic, inner, AsNumber(content)); break;
                 case "modules":
                     var but = (content as JsonArray ?? []).Select(Text).Any(modules.IsModel) ? ", except for shipped modules" : "";
-                    log.Take(inner, $"pipeline: \"topics\" of the modules that read {name}{but}", () => { });
+                    log.Take(inner, ImportTarget.PipelineParts($"\"topics\" of the modules that read {name}{but}"), () => { });
                     break;
                 case "frequency": log.NotNeeded(inner, "the value is only informational; records are processed when they arrive"); break;
                 default: log.Refuse(inner, UnknownKey); break;
@@ -56,7 +56,8 @@ internal sealed class TopicImport(ImportLog log, JsonObject shipped, ModuleImpor
     {
         if (own.Count == 0 || log.IsNone(path, value))
             log.NotNeeded(path, "each shipped topic sets its own \"ttl\", or has none because its data arrives monthly");
-        else log.Take(path, $"pipeline: \"ttl\" of {string.Join(", ", own)}", () => own.ForEach(name => Topics[name]!["ttl"] = $"{Text(value)}s"));
+        else log.Take(path, ImportTarget.PipelineParts($"\"ttl\" of {string.Join(", ", own)}"),
+            () => own.ForEach(name => Topics[name]!["ttl"] = $"{Text(value)}s"));
     }
 
     private JsonObject Declare(string name)
@@ -87,7 +88,7 @@ internal sealed class TopicImport(ImportLog log, JsonObject shipped, ModuleImpor
     {
         if (ShapeOf(name, topic) is not "fields" and var shape) log.NotNeeded(path, $"the topic's shape \"{shape}\" defines the fields of the module input");
         else if (value is JsonArray { Count: 0 }) log.NotNeeded(path, "the list is empty, so the default applies");
-        else log.Take(path, $"pipeline: topics.{name}.fields", () =>
+        else log.Take(path, ImportTarget.Pipeline($"topics.{name}.fields"), () =>
         {
             // A shipped field keeps its type and its source, and a shipped module needs all of them.
             var known = (topic["fields"] as JsonArray ?? []).ToDictionary(field => Text(field is JsonObject from ? from["as"] ?? from["from"] : field));
@@ -103,7 +104,7 @@ internal sealed class TopicImport(ImportLog log, JsonObject shipped, ModuleImpor
         if (mode == "device") log.NotNeeded(path, "the latest item of each device is kept");
         else if (IsReadByModel(name) && Text(value) != Text(topic["window"] ?? 1)) log.Refuse(path, "a shipped module needs the shipped window of this topic");
         else if (isBeyondMode && shape != "fields") log.Refuse(path, $"the topic's shape \"{shape}\" keeps only the latest value of each field");
-        else log.Take(path, $"pipeline: topics.{name}.window{(isBeyondMode ? ", with the mode \"append\"" : "")}", () =>
+        else log.Take(path, ImportTarget.Pipeline($"topics.{name}.window", isBeyondMode ? ", with the mode \"append\"" : ""), () =>
         {
             topic["window"] = value;
             if (isBeyondMode) topic["mode"] = "append";

@@ -128,9 +128,9 @@ internal static class ConfigImport
     // The written files do not exist, so a problem names the key of the source that it comes from.
     private static string Describe(ConfigurationProblem problem, ImportReport report)
     {
-        var prefix = problem.File == report.NodeFile ? "node: " : "pipeline: ";
-        var origin = report.Result.Keys.FirstOrDefault(key => key.Outcome == KeyOutcome.Taken
-            && $"{prefix}{problem.Path}".StartsWith(key.Text.Split(',')[0], StringComparison.Ordinal));
+        var isNode = problem.File == report.NodeFile;
+        var origin = report.Result.Keys.FirstOrDefault(key =>
+            key.Target is { Path: { } path } target && target.IsNode == isNode && problem.Path.StartsWith(path, StringComparison.Ordinal));
         return origin is null ? $"{problem with { File = $"the converted {problem.File}" }}" : $"{origin.Key}: value {problem.Value}: {problem.Rule}";
     }
 }
