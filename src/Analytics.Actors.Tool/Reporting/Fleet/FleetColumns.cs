@@ -37,7 +37,7 @@ internal static class FleetColumns
     {
         List<(int, int)> pairs = [];
         var all = Enumerable.Range(0, names.Count).ToList();
-        var clocks = all.FindAll(index => valuesOf(index) is [_, ..] values && values.TrueForAll(cell => ClockOf(cell) is not null));
+        var clocks = all.FindAll(index => valuesOf(index) is [_, ..] values && values.TrueForAll(cell => TimeColumn.ClockOf(cell) is not null));
         Rename(names, TimeAliases);
         foreach (var (name, words) in Bounds)
         {
@@ -56,9 +56,6 @@ internal static class FleetColumns
 
         static bool IsDate(string cell) => TimeParts.ReadNumber(cell) is null && TimeColumn.LooksLikeTime(cell);
     }
-
-    /// <summary>Returns the time of day in a cell, with colons, or null.</summary>
-    public static string? ClockOf(string cell) => TimeColumn.WithColons(cell) is var clock && TimeParts.IsTimeOfDay(clock) ? clock : null;
 
     /// <summary>Names the filters of the excluded periods. An EVSE is a connector if the table also names the charger.</summary>
     /// <param name="isFilled">Returns true if every row has a value in a column. Beside such a charger, a location is only a remark.</param>
