@@ -11,6 +11,7 @@ using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Logging;
 using Analytics.Actors.Node.Membership;
+using Analytics.Actors.Node.Modules;
 
 namespace Analytics.Actors.Node.Hosting;
 
@@ -54,7 +55,7 @@ internal sealed class NodeFacade(NodeHost host) : IShardAccess, IModuleAccess, I
     public async Task<PendingCallStats> PendingCallsAsync() =>
         host.Running is { } running ? await running.PendingCallsAsync().ConfigureAwait(false) : default;
 
-    public async Task<IReadOnlyList<(string Module, string Problem)>> CheckCodeAsync(string pipelineText, bool prepares = false) =>
+    public async Task<IReadOnlyList<CodeProblem>> CheckCodeAsync(string pipelineText, bool prepares = false) =>
         !Options.Roles.Shard ? [] : (await Modules.CheckAsync(
             pipelineText, host.Connections is null ? Deployment.None : await context.Dependencies.Store.ReadDeploymentAsync(default).ConfigureAwait(false),
             prepares, default).ConfigureAwait(false)).Problems;

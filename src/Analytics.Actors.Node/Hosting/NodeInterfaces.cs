@@ -11,6 +11,7 @@ using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Logging;
 using Analytics.Actors.Node.Membership;
+using Analytics.Actors.Node.Modules;
 
 namespace Analytics.Actors.Node.Hosting;
 
@@ -66,7 +67,7 @@ internal interface IModuleAccess : INodeInfo
     /// <summary>Checks whether this node can load the module code that a pipeline file names.</summary>
     /// <param name="prepares">True if the pipeline is about to be applied. The node then keeps the loaded modules for that version.</param>
     /// <returns>The modules that cannot be loaded, with the reasons.</returns>
-    Task<IReadOnlyList<(string Module, string Problem)>> CheckCodeAsync(string pipelineText, bool prepares = false);
+    Task<IReadOnlyList<CodeProblem>> CheckCodeAsync(string pipelineText, bool prepares = false);
 
     /// <summary>Reloads the code of a module from its file. Calls that begin afterwards run the new code.</summary>
     /// <returns>The reason for a failure, or null on success.</returns>

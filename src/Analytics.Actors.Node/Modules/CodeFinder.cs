@@ -45,16 +45,16 @@ internal static partial class CodeFinder
         foreach (var name in module.Files)
         {
             if (Path.IsPathRooted(name) || name.Contains('\0', StringComparison.Ordinal))
-                throw new ModuleLoadException($"files: \"{name}\" must be a path relative to the folder of {codeFile}");
+                throw ModuleLoadException.InFiles($"\"{name}\" must be a path relative to the folder of {codeFile}");
             var path = DataFilePath(name, codeFile);
             if (!FoldersOf(module.Code!, options).Any(folder => IsBelow(path, folder)))
-                throw new ModuleLoadException(
-                    $"files: \"{name}\" is outside the allowed folders (code.folders in the node configuration). Move the file next to {codeFile}");
-            if (Directory.Exists(path)) throw new ModuleLoadException($"files: \"{name}\" is a folder ({path}). List each file that the module reads");
+                throw ModuleLoadException.InFiles(
+                    $"\"{name}\" is outside the allowed folders (code.folders in the node configuration). Move the file next to {codeFile}");
+            if (Directory.Exists(path)) throw ModuleLoadException.InFiles($"\"{name}\" is a folder ({path}). List each file that the module reads");
             if (!File.Exists(path) && module.Code!.DeployedFolder is not null)
-                throw new ModuleLoadException($"files: \"{name}\" was not found in the deployed code. To upload it, run \"analytics modules deploy\"");
+                throw ModuleLoadException.InFiles($"\"{name}\" was not found in the deployed code. To upload it, run \"analytics modules deploy\"");
             if (!File.Exists(path))
-                throw new ModuleLoadException($"files: \"{name}\" was not found at {path}. Copy the file there on every node, or remove it from \"files\"");
+                throw ModuleLoadException.InFiles($"\"{name}\" was not found at {path}. Copy the file there on every node, or remove it from \"files\"");
             found[name] = path;
         }
 
@@ -129,8 +129,10 @@ internal static partial class CodeFinder
                 && VariableForm().Match(value.GetValue<string>()) is { Success: true } match:
                     var name = match.Groups[1].Value;
                     if (!options.Variables.Contains(name))
-                        throw new ModuleLoadException($"{path}: the environment variable {name} is not listed in code.variables of the node configuration");
-                    return Environment.GetEnvironmentVariable(name) ?? throw new ModuleLoadException($"{path}: the environment variable {name} is not set");
+                        throw ModuleLoadException.InSettings(
+                            $"{path}: the environment variable {name} is not listed in code.variables of the node configuration");
+                    return Environment.GetEnvironmentVariable(name)
+                        ?? throw ModuleLoadException.InSettings($"{path}: the environment variable {name} is not set");
                 default:
                     return node?.DeepClone();
             }

@@ -77,7 +77,7 @@ internal static class ModuleAssembly
             while (cause is TargetInvocationException or TypeInitializationException && cause.InnerException is { } inner) cause = inner;
             // A constructor that validates its settings names the setting itself.
             if (cause is ArgumentException && cause.Message.StartsWith("settings.", StringComparison.Ordinal))
-                throw new ModuleLoadException(cause.Message, cause);
+                throw ModuleLoadException.InSettings(cause.Message, cause);
             throw new ModuleLoadException($"{path}: cannot load modules from this assembly: {cause.Message}", cause);
         }
     }
@@ -97,7 +97,7 @@ internal static class ModuleAssembly
             arguments = [Read(parameter.ParameterType, settings ?? "{}", tables ?? new Dictionary<string, IReadOnlyDictionary<string, string>>(), unused)];
         else if (unused is not null) unused.AddRange(JsonNode.Parse(settings ?? "{}")!.AsObject().Select(setting => setting.Key));
         else if (settings is not (null or "{}"))
-            throw new ModuleLoadException($"settings: {type} accepts no settings because its constructor has no parameter");
+            throw ModuleLoadException.InSettings($"settings: {type} accepts no settings because its constructor has no parameter");
         var created = constructor.Invoke(arguments);
         return isHandler ? new HandlerModule((IBatchHandler)created) : (IModule)created;
     }
@@ -131,7 +131,7 @@ internal static class ModuleAssembly
             // A type without properties, such as a dictionary, accepts every key.
             var unknown = given.Select(field => field.Key).Where(name => known.Count > 0 && !known.Contains(name, StringComparer.OrdinalIgnoreCase)).ToList();
             if (unknown is [var first, ..] && unused is null)
-                throw new ModuleLoadException($"settings.{first}: unknown setting{NearestName.Suggest(first, known)}");
+                throw ModuleLoadException.InSettings($"settings.{first}: unknown setting{NearestName.Suggest(first, known)}");
             unused?.AddRange(unknown);
             foreach (var name in unknown) given.Remove(name);
             foreach (var (name, table) in tables.Where(table => known.Contains(table.Key) && !given.ContainsKey(table.Key)))
@@ -140,7 +140,7 @@ internal static class ModuleAssembly
         }
         catch (JsonException wrong)
         {
-            throw new ModuleLoadException($"settings{wrong.Path?.TrimStart('$')}: {wrong.Message}", wrong);
+            throw ModuleLoadException.InSettings($"settings{wrong.Path?.TrimStart('$')}: {wrong.Message}", wrong);
         }
     }
 

@@ -83,6 +83,3 @@ public sealed class ModuleCatalog
         });
     }
 }
-
-/// <summary>The exception that is thrown when module code cannot be loaded. The message names the file and the reason.</summary>
-public sealed class ModuleLoadException(string message, Exception? inner = null) : Exception(message, inner);

@@ -77,23 +77,24 @@ internal sealed class ModuleLoader(
     /// <summary>Checks that the modules of a pipeline can run on this node, by finding and loading their code.</summary>
     /// <param name="prepares">True if the pipeline is about to be applied. <see cref="Use"/> then runs the instances that have passed this check.</param>
     /// <returns>The modules that cannot be loaded, each with the reason.</returns>
-    public async Task<IReadOnlyList<(string Module, string Problem)>> CheckAsync(PipelineConfiguration pipeline, bool prepares = false) =>
+    public async Task<IReadOnlyList<CodeProblem>> CheckAsync(PipelineConfiguration pipeline, bool prepares = false) =>
         (await LoadAllAsync(pipeline, prepares).ConfigureAwait(false)).Problems;
 
     /// <summary>Does the work of <see cref="CheckAsync(PipelineConfiguration, bool)"/>, and also returns the versions of the loaded code.</summary>
-    public async Task<(IReadOnlyList<(string Module, string Problem)> Problems, IReadOnlyDictionary<string, string?> Versions)> LoadAllAsync(
+    public async Task<(IReadOnlyList<CodeProblem> Problems, IReadOnlyDictionary<string, string?> Versions)> LoadAllAsync(
         PipelineConfiguration pipeline, bool prepares)
     {
         if (prepares) DiscardPrepared(_ => true);
         var loaded = (await Task.WhenAll(WithCode(pipeline).Select(async module =>
             KeyValuePair.Create(module.Name, await CheckAsync(module, pipeline.CodeTables, prepares).ConfigureAwait(false)))).ConfigureAwait(false))
             .ToDictionary(StringComparer.Ordinal);
-        List<(string Module, string Problem)> problems = [];
+        List<CodeProblem> problems = [];
         foreach (var module in WithCode(pipeline))
         {
             var (made, problem) = loaded[module.Name];
-            if (module is { SharesSettings: true, Handler: { } handler }) problem ??= SharedSettings.Check(made, loaded[handler.Name].Module);
-            if (problem is not null) problems.Add((module.Name, problem));
+            if (problem is not null) problems.Add(problem);
+            else if (module is { SharesSettings: true, Handler: { } handler } && SharedSettings.Check(made, loaded[handler.Name].Module) is { } unused)
+                problems.Add(new CodeProblem(module.Name, unused) { Fault = new(ModuleKey.Settings, unused) });
         }
 
         if (prepares && problems.Count > 0) DiscardPrepared(_ => true);
@@ -114,7 +115,8 @@ internal sealed class ModuleLoader(
         {
             if (isLoaded) warn(text);
         }))).ConfigureAwait(false);
-        var problem = declared.Zip(loaded, (module, one) => one.Problem is null || module.HandlerOf is null ? one.Problem : $"batch handler: {one.Problem}")
+        var problem = declared.Zip(loaded, (module, one) =>
+                one.Problem is { } found ? $"{(module.HandlerOf is null ? "" : "batch handler: ")}{found.Problem}" : null)
             .FirstOrDefault(text => text is not null) ?? (loaded is [var first, var second] ? SharedSettings.Check(first.Module, second.Module) : null);
         if (problem is not null)
         {
@@ -181,7 +183,7 @@ internal sealed class ModuleLoader(
         && (one.SharesSettings, one.SharesFile) == (other.SharesSettings, other.SharesFile) && (one.MaxStations > 0) == (other.MaxStations > 0)
         && Equals(one.Arrays, other.Arrays);
 
-    private async Task<(IModule? Module, string? Problem)> CheckAsync(
+    private async Task<(IModule? Module, CodeProblem? Problem)> CheckAsync(
         ModuleConfiguration module, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> tables, bool prepares)
     {
         IModule? running;
@@ -201,7 +203,7 @@ internal sealed class ModuleLoader(
             }
             catch (ModuleLoadException wrong)
             {
-                return (null, wrong.Message);
+                return (null, CodeProblem.Of(module.Name, wrong));
             }
         }
 
@@ -213,17 +215,18 @@ internal sealed class ModuleLoader(
     }
 
     // The caller owns the module, even if there is a problem.
-    private async Task<(IModule? Module, string? Problem)> LoadAsync(
+    private async Task<(IModule? Module, CodeProblem? Problem)> LoadAsync(
         ModuleConfiguration module, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> tables, Action<string> onWarning)
     {
         try
         {
             var made = await CreateAsync(module, tables, onWarning).ConfigureAwait(false);
-            return (made, made is WorkerModule worker ? await worker.Workers.LoadAsync().ConfigureAwait(false) : null);
+            var failure = made is WorkerModule worker ? await worker.Workers.LoadAsync().ConfigureAwait(false) : null;
+            return (made, failure is null ? null : new CodeProblem(module.Name, failure));
         }
         catch (ModuleLoadException wrong)
         {
-            return (null, wrong.Message);
+            return (null, CodeProblem.Of(module.Name, wrong));
         }
     }
 

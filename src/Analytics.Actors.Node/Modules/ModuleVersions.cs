@@ -31,7 +31,7 @@ internal static class ModuleVersions
         {
             if (VectorizedCode.Mismatch(code.IsVectorized, module) is { } mismatch) throw new ModuleLoadException(mismatch);
             if (hashes.Zip(HashFiles(code.Files)).FirstOrDefault(pair => pair.First != pair.Second).First.Name is { } changed)
-                throw new ModuleLoadException($"files: {changed} changed while the module was loading. Try again when the file is complete");
+                throw ModuleLoadException.InFiles($"{changed} changed while the module was loading. Try again when the file is complete");
         }
         catch (ModuleLoadException)
         {
@@ -79,7 +79,7 @@ internal static class ModuleVersions
         }
         catch (Exception wrong) when (wrong is IOException or UnauthorizedAccessException)
         {
-            throw new ModuleLoadException($"files: cannot read \"{name}\": {wrong.Message}", wrong);
+            throw ModuleLoadException.InFiles($"cannot read \"{name}\": {wrong.Message}", wrong);
         }
     }
 

@@ -21,8 +21,7 @@ internal sealed record VersionChange(string Module, string? From, string To)
 }
 
 /// <summary>The result of loading the code of a pipeline on one node.</summary>
-/// <param name="Problems">The modules that cannot be loaded, each with the reason. An empty name stands for the whole pipeline.</param>
-internal sealed record CodeCheck(IReadOnlyList<(string Module, string Problem)> Problems, IReadOnlyList<VersionChange> Versions)
+internal sealed record CodeCheck(IReadOnlyList<CodeProblem> Problems, IReadOnlyList<VersionChange> Versions)
 {
     public static readonly CodeCheck Empty = new([], []);
 }
@@ -62,10 +61,10 @@ internal sealed class NodeModules(ModuleLoader loader, CodeCache archives, NodeD
         .ToDictionary(entry => entry.Key, entry => ModuleVersions.WithVersion(entry.Value), StringComparer.Ordinal);
 
     /// <summary>Returns the problems of the modules and batch handlers that declare no code.</summary>
-    public List<(string Module, string Problem)> CheckInstalled(PipelineConfiguration of) =>
+    public List<CodeProblem> CheckInstalled(PipelineConfiguration of) =>
     [
         .. of.Handlers.Where(handler => handler.Code is null && !dependencies.Modules.ContainsKey(handler.Name))
-            .Select(handler => (handler.Name, CallOutcome.NoHandler)),
+            .Select(handler => new CodeProblem(handler.Name, CallOutcome.NoHandler)),
         .. Mismatches(of),
     ];
 
@@ -140,12 +139,12 @@ internal sealed class NodeModules(ModuleLoader loader, CodeCache archives, NodeD
             ? "built-in" : null);
 
     // The loader checks the modules that have "code". These are the built-in modules and those that the application has registered.
-    private IEnumerable<(string Module, string Problem)> Mismatches(PipelineConfiguration of)
+    private IEnumerable<CodeProblem> Mismatches(PipelineConfiguration of)
     {
         foreach (var declared in of.Modules.Values.Where(module => module is { Enabled: true, Code: null }))
         {
             if (dependencies.Modules.GetValueOrDefault(declared.Name) is { } code && VectorizedCode.Mismatch(declared.MaxStations > 0, code) is { } problem)
-                yield return (declared.Name, problem);
+                yield return new CodeProblem(declared.Name, problem);
         }
     }
 }

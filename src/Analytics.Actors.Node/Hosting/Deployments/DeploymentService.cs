@@ -6,6 +6,7 @@ using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Node.Hosting.Reconfiguration;
 using Analytics.Actors.Node.Hosting.Rehearsals;
 using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
+using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Modules.Archives;
 using Analytics.Actors.Storage;
 
@@ -72,7 +73,8 @@ internal sealed class DeploymentService(
     public async Task<CodeCheck> PrepareAsync(long current, string text, Deployment code, CancellationToken cancellation)
     {
         // The options of the nodes can differ, for example in their pools.
-        if (versions.Check(text, "the file").Problems is [_, ..] problems) return new CodeCheck([.. problems.Select(problem => ("", $"{problem}"))], []);
+        if (versions.Check(text, "the file").Problems is [_, ..] problems)
+            return new CodeCheck([.. problems.Select(problem => new CodeProblem("", $"{problem}"))], []);
         if (pool is null) return CodeCheck.Empty;
         await AwaitVersionAsync(current, cancellation).ConfigureAwait(false);
         var check = await node.Modules.CheckAsync(text, code, prepares: true, cancellation).ConfigureAwait(false);
@@ -87,7 +89,8 @@ internal sealed class DeploymentService(
         long current, string text, string? archive, IReadOnlySet<int> shards, CancellationToken cancellation)
     {
         var (pipeline, problems) = versions.Check(text, "the file");
-        if (problems.Count > 0 || pool is null) return (new CodeCheck([.. problems.Select(problem => ("", $"{problem}"))], []), new RehearsalReport());
+        if (problems.Count > 0 || pool is null)
+            return (new CodeCheck([.. problems.Select(problem => new CodeProblem("", $"{problem}"))], []), new RehearsalReport());
         await AwaitVersionAsync(current, cancellation).ConfigureAwait(false);
         return await Rehearsals.RehearseAsync(pipeline! with { Deployment = new Deployment(archive, 0) }, shards, cancellation).ConfigureAwait(false);
     }

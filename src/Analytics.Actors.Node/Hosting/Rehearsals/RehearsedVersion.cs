@@ -69,11 +69,11 @@ internal sealed class RehearsedVersion : IRehearsedVersion, IAsyncDisposable
     public IEnumerable<ConversionLoss> Losses => code.Values.OfType<WorkerModule>().SelectMany(module => module.Log.Losses);
 
     /// <summary>The C# modules whose process has died. That process would have been the node.</summary>
-    public List<(string Module, string Problem)> Crashes =>
+    public List<CodeProblem> Crashes =>
     [
         .. from module in code.Values.OfType<WorkerModule>()
            where module is not PythonModule && module.Log.FirstDeath is not null
-           select (module.Name, $"the code would end the node. It was rehearsed in a separate process, and {module.Log.FirstDeath}"),
+           select new CodeProblem(module.Name, $"the code would end the node. It was rehearsed in a separate process, and {module.Log.FirstDeath}"),
     ];
 
     /// <summary>Returns true if a module or batch handler has the version that the node runs.</summary>
@@ -81,7 +81,7 @@ internal sealed class RehearsedVersion : IRehearsedVersion, IAsyncDisposable
         ModuleVersions.NewestOf(code.GetValueOrDefault(name)) == ModuleVersions.NewestOf(node.Modules.All.GetValueOrDefault(name));
 
     /// <summary>Loads these modules, and stops the others. Returns the modules that cannot be loaded, each with the reason.</summary>
-    public async Task<List<(string Module, string Problem)>> LoadAsync(IEnumerable<string> names, bool withHandlers, CancellationToken cancellation)
+    public async Task<List<CodeProblem>> LoadAsync(IEnumerable<string> names, bool withHandlers, CancellationToken cancellation)
     {
         var declared = pipeline.Modules.Values.IntersectBy(names, module => module.Name).Where(module => module.Enabled)
             .ToDictionary(module => module.Name, module => withHandlers ? module : module with { Handler = null });
@@ -90,11 +90,11 @@ internal sealed class RehearsedVersion : IRehearsedVersion, IAsyncDisposable
         // The constructor of a C# module can block.
         var loaded = await Task.Run(() => loader.Use(pipeline with { Modules = declared }), cancellation).ConfigureAwait(false);
         code = node.Modules.InstalledFor(pipeline);
-        List<(string, string)> problems = [];
+        List<CodeProblem> problems = [];
         foreach (var (name, module) in loaded)
         {
             code[name] = module;
-            if (await LocalModules.LoadFailureAsync(module, cancellation).ConfigureAwait(false) is { } problem) problems.Add((name, problem));
+            if (await LocalModules.LoadFailureAsync(module, cancellation).ConfigureAwait(false) is { } problem) problems.Add(new(name, problem));
         }
 
         foreach (var module in declared.Values)
@@ -103,7 +103,7 @@ internal sealed class RehearsedVersion : IRehearsedVersion, IAsyncDisposable
             if (module.MaxStations > 0) groups.TryAdd(module.Name, new GroupCollector(pool));
             else slots.TryAdd(module.Name, new SemaphoreSlim(processes * threads));
             if (module is { SharesSettings: true, Handler: { } handler } && SharedSettings.Check(code[module.Name], code[handler.Name]) is { } unused)
-                problems.Add((module.Name, unused));
+                problems.Add(new(module.Name, unused));
         }
 
         pool.Use(code);

@@ -64,17 +64,17 @@ internal static class ConfigCheck
     {
         var problems = new ConfigurationProblems(pipelinePath);
         var loader = new ModuleLoader(code, _ => new WorkerLimits(1, 1), NullLogger.Instance, _ => { }, TimeProvider.System) { Probes = true };
-        foreach (var (module, problem) in loader.CheckAsync(pipeline).GetAwaiter().GetResult())
+        foreach (var problem in loader.CheckAsync(pipeline).GetAwaiter().GetResult())
         {
-            const string Files = "files: ";
-            var declared = pipeline.Modules.GetValueOrDefault(module) ?? pipeline.Handlers.First(handler => handler.Name == module);
-            var path = $"modules.{declared.HandlerOf ?? module}";
-            if (problem.StartsWith(Files, StringComparison.Ordinal))
-                problems.Add($"{path}.files", string.Join(", ", declared.Files), problem[Files.Length..]);
-            // The pipeline need not name the code of a shipped module, so the error points at its settings.
-            else if (declared.Code!.Location == SampleModule.AssemblyFile && problem.StartsWith("settings", StringComparison.Ordinal))
-                problems.Add($"{path}.settings", declared.Settings ?? "{}", problem);
-            else problems.Add($"{path}.{(declared.HandlerOf is null ? "code" : "batch.handler")}", declared.Code!.ToString(), problem);
+            var declared = pipeline.Modules.GetValueOrDefault(problem.Module) ?? pipeline.Handlers.First(handler => handler.Name == problem.Module);
+            var (key, value) = problem.Fault.Key switch
+            {
+                ModuleKey.Files => ("files", string.Join(", ", declared.Files)),
+                // The pipeline need not name the code of a shipped module, so the error points at its settings.
+                ModuleKey.Settings when declared.Code!.Location == SampleModule.AssemblyFile => ("settings", declared.Settings ?? "{}"),
+                _ => (declared.HandlerOf is null ? "code" : "batch.handler", declared.Code!.ToString()),
+            };
+            problems.Add($"modules.{declared.HandlerOf ?? problem.Module}.{key}", value, problem.Fault.Rule);
         }
 
         return problems.Errors;
