@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Suspensions;
@@ -17,6 +18,7 @@ internal sealed record VersionChange(string Module, string? From, string To)
     public bool IsChanged => From != To;
 
     /// <summary>True if the node has called the running code, and no call has succeeded.</summary>
+    [JsonPropertyName("doubtful")]
     public bool IsDoubtful { get; init; }
 }
 

@@ -11,6 +11,7 @@ using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
 using Analytics.Actors.Node.Http.Access;
 using Analytics.Actors.Node.Http.Peers;
 using Analytics.Actors.Node.Modules.Archives;
+using Analytics.Actors.Storage;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -43,7 +44,7 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
         routes.MapPost($"{Root}/rollback", (HttpRequest request) => RespondAsync(request, RollBackAsync)).Needs(Right.Deploy);
         MapForPeers(routes, CodePreparation.Route, request => new CodePreparation(node, peers, Admin.Deployments).RespondAsync(request));
         MapForPeers(routes, NodeRehearsals.Route, request => new NodeRehearsals(node, peers, Admin.Deployments).RespondAsync(request));
-        cluster.Get("/api/v1/deployment", _ => Task.FromResult<JsonNode>(DescribeNode()), DescribeAsync);
+        cluster.Get(DeploymentView.Route, _ => Task.FromResult<JsonNode>(ApiJson.ToObject(DescribeNode())!), DescribeAsync);
     }
 
     // The cluster token has only write access, so that its holder cannot deploy.
@@ -161,7 +162,7 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
     private static (string By, string Comment) AuthorOf(HttpRequest request, JsonObject body) =>
         (Caller.Of(request.HttpContext).Sign(CommandBody.Text(body, "by", "somebody")), CommandBody.Text(body, "comment", ""));
 
-    private JsonObject DescribeNode()
+    private NodeDeploymentView DescribeNode()
     {
         var deployments = node.Admin?.Deployments;
         var outages = node.Calls?.Outages ?? [];
@@ -169,24 +170,12 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
             from module in node.Pipeline.Callables
             let status = node.Calls?.StatusOf(module.Name) ?? default
             let outage = outages.FirstOrDefault(outage => outage.Module == module.Name && (outage.IsSuspended || status.Failures > 0))
-            select new JsonObject
-            {
-                ["module"] = module.Name,
-                ["successes"] = status.Successes,
-                ["failures"] = status.Failures,
-                ["last_error"] = outage is null ? null : SuspensionLog.Shorten(outage.LastError),
-                ["repeated_calls"] = status.RepeatedCalls,
-                ["failed_calls"] = status.FailedCalls,
-                ["in_first_batch"] = deployments?.Rollback.IsInFirstBatch(module.Name) == true,
-            };
-        return new JsonObject
-        {
-            ["node"] = node.Options.NodeId,
-            ["version"] = node.ReadConditions().ConfigurationVersion,
-            ["modules"] = new JsonArray([.. modules]),
-            ["rehearsals"] = ApiJson.ToArray(deployments?.Rehearsals.Progress ?? []),
-            ["comparing"] = deployments?.Rollback.IsComparing == true,
-        };
+            select new CodeCallsView(
+                module.Name, status.Successes, status.Failures, outage is null ? null : SuspensionLog.Shorten(outage.LastError), status.RepeatedCalls,
+                status.FailedCalls, deployments?.Rollback.IsInFirstBatch(module.Name) == true);
+        return new NodeDeploymentView(
+            node.Options.NodeId, node.ReadConditions().ConfigurationVersion, [.. modules], [.. deployments?.Rehearsals.Progress ?? []],
+            deployments?.Rollback.IsComparing == true);
     }
 
     private async Task<JsonNode> DescribeAsync(ClusterResponses responses, HttpRequest request)
@@ -195,18 +184,16 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
         // A rollback ends a trial, so this order never shows a module as neither on trial nor rolled back.
         var trials = await store.ReadTrialsAsync(cancellation);
         var deployment = await store.ReadDeploymentAsync(cancellation);
-        return new JsonObject
-        {
-            ["version"] = await store.ReadConfigurationNumberAsync(cancellation),
-            ["deployed_version"] = deployment.Origin,
-            ["archive"] = deployment.Archive,
-            ["trials"] = new JsonArray([.. trials.Select(trial => new JsonObject
-            {
-                ["module"] = trial.Module, ["version"] = trial.Version, ["has_previous"] = trial.PreviousVersion > 0, ["has_worked"] = trial.HasWorked,
-                ["dependents"] = ApiJson.ToArray(RehearsalScope.WithDependents(node.Pipeline, [trial.Module]).Skip(1).Select(module => module.Name)),
-            })]),
-            ["rolled_back"] = new JsonArray([.. deployment.Notices.Select(notice => new JsonObject { ["module"] = notice.Module, ["text"] = notice.Text })]),
-            ["nodes"] = new JsonArray([.. responses.Received.Select(response => response.Body.DeepClone())]),
-        };
+        var view = ApiJson.ToObject(new DeploymentView(
+            await store.ReadConfigurationNumberAsync(cancellation), deployment.Origin, deployment.Archive, [.. trials.Select(Describe)],
+            [.. deployment.Notices.Select(notice => new RollbackView(notice.Module, notice.Text))], Nodes: []))!;
+        // A node of a later release may report more fields.
+        view["nodes"] = new JsonArray([.. responses.Received.Select(response => response.Body.DeepClone())]);
+        return view;
     }
+
+    private TrialView Describe(CodeTrial trial) => new(trial.Module, trial.Version, trial.PreviousVersion > 0, trial.HasWorked)
+    {
+        Dependents = [.. RehearsalScope.WithDependents(node.Pipeline, [trial.Module]).Skip(1).Select(module => module.Name)],
+    };
 }

@@ -168,7 +168,7 @@ internal sealed class DeployCommands
         return await view.WithNodeAsync(parse, async node =>
         {
             var begunAt = context.Time.GetTimestamp();
-            if (await node.GetAsync(DeploymentWatch.Route, cancellation).ConfigureAwait(false) is not { } state
+            if (await DeploymentWatch.ReadAsync(node, cancellation).ConfigureAwait(false) is not { } state
                 || await review.RehearseAsync(parse, node, state, body, cancellation).ConfigureAwait(false) is not { } plan)
                 return ExitCodeAfterFailure(node);
             var report = plan["rehearsal"] is { } rehearsal ? ApiJson.Read<RehearsalReport>(rehearsal) : null;
@@ -211,14 +211,17 @@ internal sealed class DeployCommands
         view.WithNodeAsync(parse, async node =>
         {
             (body["by"], body["comment"]) = (parse.GetValue(by), parse.GetValue(comment));
-            if (await node.GetAsync(DeploymentWatch.Route, cancellation).ConfigureAwait(false) is not { } before
+            if (await DeploymentWatch.ReadAsync(node, cancellation).ConfigureAwait(false) is not { } before
                 || await PostAsync(parse, node, route, body, cancellation).ConfigureAwait(false) is not { } response)
                 return ExitCodeAfterFailure(node);
             if (plan is not null) response["rehearsal"] = plan["rehearsal"]?.DeepClone();
             await PrintAsync(parse, Describe(response, size).Except(PlanLines(plan))).ConfigureAwait(false);
             if (!IsTrue(response["applied"])) return await FinishAsync(parse, response, [], ExitCodeOf(response)).ConfigureAwait(false);
-            var (lines, isGood) = await new DeploymentWatch(response, before, context.Time) { AcceptsFailures = body["accepted"] is JsonArray { Count: > 0 } }
-                .RunAsync(node, TimeSpan.FromSeconds(parse.GetValue(wait)), cancellation).ConfigureAwait(false);
+            var watch = new DeploymentWatch(ApiJson.Read<AppliedDeployment>(response), before, context.Time)
+            {
+                AcceptsFailures = body["accepted"] is JsonArray { Count: > 0 },
+            };
+            var (lines, isGood) = await watch.RunAsync(node, TimeSpan.FromSeconds(parse.GetValue(wait)), cancellation).ConfigureAwait(false);
             response["observations"] = ApiJson.ToArray(lines);
             return await FinishAsync(parse, response, lines.Select(line => Visible(line)), isGood ? CommandRoot.Done : CommandRoot.Failed)
                 .ConfigureAwait(false);

@@ -4,6 +4,7 @@ using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting.Rehearsals;
 using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
 using Analytics.Actors.Node.Http;
+using Analytics.Actors.Node.Http.Administration;
 using Analytics.Actors.Tool.Terminal;
 using static Analytics.Actors.Tool.Terminal.Tables;
 
@@ -40,12 +41,11 @@ internal sealed class DeploymentReview
     }
 
     /// <summary>Returns the plan with its rehearsal, or null after a failure, which has been reported.</summary>
-    /// <param name="state">The response of <see cref="DeploymentWatch.Route"/>.</param>
-    public async Task<JsonNode?> RehearseAsync(ParseResult parse, NodeClient client, JsonNode state, JsonObject body, CancellationToken cancellation)
+    public async Task<JsonNode?> RehearseAsync(ParseResult parse, NodeClient client, DeploymentView state, JsonObject body, CancellationToken cancellation)
     {
         var error = parse.InvocationConfiguration.Error;
         using var http = NodeClient.Connect(parse, PollTimeout);
-        if (state["nodes"]![0]!["rehearsals"] is null)
+        if (state.Nodes[0].Rehearsals is null)
         {
             const string Earlier = "The node at this address runs release 0.8, which has no rehearsals.";
             if (parse.GetValue(dryRun)) throw new BadArgumentsException($"--dry-run: {Earlier}");
@@ -63,11 +63,10 @@ internal sealed class DeploymentReview
         Dictionary<string, RehearsalProgress> nodes = [];
         while (await Task.WhenAny(response, Task.Delay(PollInterval, context.Time, default)).ConfigureAwait(false) != response)
         {
-            var current = await new NodeClient(http, TextWriter.Null).GetAsync(DeploymentWatch.Route, cancellation).ConfigureAwait(false);
-            foreach (var node in current?["nodes"]?.AsArray() ?? [])
+            var current = await DeploymentWatch.ReadAsync(new NodeClient(http, TextWriter.Null), cancellation).ConfigureAwait(false);
+            foreach (var node in current?.Nodes ?? [])
             {
-                if (ApiJson.ReadAll<RehearsalProgress>(node!["rehearsals"]?.AsArray()).Find(one => one.Archive == $"{body["archive"]}") is { } found)
-                    nodes[$"{node["node"]}"] = found;
+                if (node.Rehearsals?.FirstOrDefault(one => one.Archive == $"{body["archive"]}") is { } found) nodes[node.Node] = found;
             }
 
             progress.Report(() => nodes.Count == 0 ? "Rehearsing: loading the code."
