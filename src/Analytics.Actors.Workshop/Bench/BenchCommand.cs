@@ -21,8 +21,7 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
 {
     public Command Command()
     {
-        var names = new Argument<string[]>(
-            "SCENARIO") { Description = "Scenarios to run. [default: all]", Arity = ArgumentArity.ZeroOrMore };
+        var names = new Argument<string[]>("SCENARIO") { Description = "Scenarios to run. [default: all]", Arity = ArgumentArity.ZeroOrMore };
         names.CompletionSources.Add(_ => scenarios.Select(scenario => new System.CommandLine.Completions.CompletionItem(scenario.Name)));
         var runs = Number(
             "--runs", "Number of runs per variant. The median is reported. [default: 5; 1 for fleet and scale-out]", 1, 1_000);
@@ -158,8 +157,7 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
     }
 
     private static async Task<int> RunAsync(
-        IReadOnlyList<IBenchScenario> chosen, BenchOptions options, bool isJson, string? file, bool isChecked, TextWriter output,
-        TextWriter error,
+        IReadOnlyList<IBenchScenario> chosen, BenchOptions options, bool isJson, string? file, bool isChecked, TextWriter output, TextWriter error,
         CancellationToken cancellation)
     {
         // Check the brokers once, so that the scenarios do not each wait for their own timeout.
