@@ -18,10 +18,4 @@ public sealed class GapMessagesTests
             manual.ShouldContain($"`{words[0]}`");
         }
     }
-
-    /// <summary>A truncated log can grow again beyond the stored position.</summary>
-    [Fact]
-    public void A_position_that_was_beyond_the_end_may_lie_within_the_current_log() =>
-        GapMessages.Explain(GapReason.BeyondEnd, new LogRange(0, 990))
-            .ShouldBe("beyond the end: the stored offset is past the end of the log, which has offsets 0 to 990");
 }

@@ -210,19 +210,12 @@ public sealed class TimeOrderTests
     }
 
     private static CoreNode Stopped(
-        string prices = "", int runLength = 10, int callsMax = 10_000, long bytesMax = long.MaxValue, string requires = "any", string readings = "")
-    {
-        var node = new CoreNode($$"""
+        string prices = "", int runLength = 10, int callsMax = 10_000, long bytesMax = long.MaxValue, string requires = "any", string readings = "") =>
+        JoinNode.Stopped($$"""
             { "topics": { "PRICES": { {{prices}} "fields": ["price"] }, "READINGS": { {{readings}} "fields": ["hour"] }, "OTHER": {} },
               "modules": { "m": { "topics": ["PRICES", "READINGS"], "requires": "{{requires}}", "trigger": { "event": ["READINGS"] } },
                            "other": { "topics": ["OTHER"] } } }
-            """, new CoreNodeOptions
-        {
-            RunLengthMax = runLength, Adjust = settings => settings with { ReportsLogEnds = true, CallsMax = callsMax, CallBytesMax = bytesMax },
-        });
-        node.Crash();
-        return node;
-    }
+            """, new CoreNodeOptions { RunLengthMax = runLength, Adjust = settings => settings with { CallsMax = callsMax, CallBytesMax = bytesMax } });
 
     // Writes a price at every full hour and a reading every five minutes.
     private static void WriteHours(CoreNode node, Action<int>? afterReading = null)

@@ -37,7 +37,7 @@ public sealed class MessageTests
             last = due;
         }
 
-        pauses.ShouldBe([500, 1_000, 2_000, 2_000, 2_000], "it was away for long, and asks when it is there");
+        pauses.ShouldBe([500, 1_000, 2_000, 2_000, 2_000], "The pause between attempts must double up to its limit.");
         var before = sender.DueMs!.Value - 1;
         sender.Resend(new ShardId(1));
         Take(before).ShouldBeEmpty();

@@ -74,8 +74,7 @@ public sealed class DeadLetterCommandTests : IDisposable
 
         await first.Server.StopAsync();
         await first.Host.StopAsync();
-        await second.WaitUntilAsync("all shards on the second", async () => await Running(second) == LiveNode.Shards);
-        await second.WaitReadyAsync();
+        await LiveNode.WaitBalancedAsync(second);
         (code, output, error) = await Run(second, "replay", "--topic", "METERS", "--limit", "5", "--by", "bert");
         code.ShouldBe(CommandRoot.Done, error);
         output.ShouldStartWith("5 replayed: ");
@@ -177,9 +176,6 @@ public sealed class DeadLetterCommandTests : IDisposable
     private static PipelineConfiguration Pipeline(string type) => PipelineFiles.Valid(SmallPipelines.Build(
         $$""" "METERS": { "envelope": "list", "window": 9, "fields": [{ "from": "value", "type": "{{type}}" }], "start": "earliest" } """,
         """ "m": { "topics": ["METERS"] } """));
-
-    private static async Task<int> Running(LiveNode node) =>
-        (await node.ReadAsync("/api/v1/shards?scope=node")).AsArray().Count(shard => (string)shard!["phase"]! == "running");
 
     private static Task<CommandRun> Run(LiveNode node, params string[] arguments) => CommandRun.AtAsync(node, ["dead-letters", .. arguments]);
 }
