@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs missing test dependencies, builds the solution and runs one tier or suite of tests. CONTRIBUTING.md describes them.
+# Offers to install missing test dependencies, builds the solution and runs one tier or suite of tests. CONTRIBUTING.md describes them.
 set -uo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # shellcheck source=tests/runner/common.sh
@@ -9,13 +9,16 @@ usage() {
 Build the solution and run the tests. The last line is: N passed, N failed, N skipped.
 If a test fails or is flaky, the results and the logs stay in .run/test-results.
 
-Usage: test.sh [--quick | --ci | --suite NAME | --full]
+Usage: test.sh [--quick | --ci | --suite NAME | --full] [--no-install]
 
   (no option)   Run the unit tests, the short end-to-end tests and a short simulation.
   --quick       Run only the short unit tests that need no node, broker or database server. Install nothing.
   --ci          Run the gate: also analyzers, linters, a real Kafka, crash points and the rolling upgrade.
   --suite NAME  Run one suite of the tests that are not in the gate.
   --full        Run the gate and all suites except "performance".
+  --no-install  Install no system package, and skip the tests that need a missing one.
+
+The script names the missing Debian packages before it installs them with apt-get. In a terminal, it asks first.
 
 Suites:
   faults        Long fault tests with real processes, and further upgrades
@@ -26,6 +29,11 @@ Suites:
   performance   Tests that assert a time or a rate, one at a time. Use an idle machine. Also: --performance.
 END
 }
+options=()
+for option; do
+  if [ "$option" = --no-install ]; then ANALYTICS_TEST_INSTALL=no; else options+=("$option"); fi
+done
+set -- "${options[@]}"
 suites=(faults properties manual packaging benchmarks)
 case $* in
   "") parts=(default) ;;
@@ -41,13 +49,12 @@ case $* in
 esac
 cd "$root" || exit 2
 require_dotnet
-[ "${parts[0]}" != quick ] || command -v python3 >/dev/null || fail_missing "the command python3 (Debian package python3)."
-require_command python3 python3
+# shellcheck source=tests/runner/install.sh
+. tests/runner/install.sh
+install_for "${parts[@]}"
 # Many tests start Python. A version manager's wrapper script makes each start five times slower, so the real interpreter goes first.
 [ "$(head -c 2 "$(command -v python3)")" != '#!' ] || PATH=$(dirname "$(python3 -c 'import sys; print(sys.executable)')"):$PATH
 
-# shellcheck source=tests/runner/install.sh
-. tests/runner/install.sh
 # shellcheck source=tests/runner/steps.sh
 . tests/runner/steps.sh
 # shellcheck source=tests/runner/parts.sh
@@ -60,8 +67,6 @@ case ${parts[*]} in
   gate\ *) not_run='the suite performance (./test.sh --suite performance)' ;;
   *) not_run='the gate (./test.sh --ci), and the other suites (--suite NAME)' ;;
 esac
-# A failed installation ends the script, so it must not follow an hour of tests.
-[ "${#parts[@]}" -eq 1 ] || install_for_manual
 for part in "${parts[@]}"; do
   "run_$part" || step "$part" "$part: could not start its tests" false
   repeat_timeouts

@@ -12,7 +12,7 @@ Build the last release into .run/releases, and print the value for ANALYTICS_TES
 
 Usage: build-release.sh [--all]
 
-  --all   Build every release. The first release needs the Debian package librdkafka1, which this option installs.
+  --all   Build every release. The first release needs the Debian package librdkafka1, which this option offers to install.
 END
 }
 case $* in
@@ -21,7 +21,7 @@ case $* in
   *) help_or_refuse "$@" ;;
 esac
 require_dotnet
-[ "${1-}" != --all ] || /sbin/ldconfig -p | grep librdkafka.so.1 >/dev/null || install_packages librdkafka1
+[ "${1-}" != --all ] || offer_packages librdkafka1
 
 # A second call waits for a build that is in progress.
 mkdir -p "$root/.run/releases"

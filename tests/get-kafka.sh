@@ -59,7 +59,8 @@ unpack_oldest() {
 }
 
 download() ( # download FOLDER FUNCTION: the folder appears only when it is complete
-  require_command curl curl
+  offer_packages curl
+  have_package curl || fail_missing "the command curl (Debian package curl)."
   mkdir -p "$cache" && work=$(mktemp -d "$cache/download.XXXXXX") || exit
   trap 'rm -rf "$work"' EXIT
   "$2" "$work" && mv -T "$work/kafka" "$1"

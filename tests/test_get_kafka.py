@@ -48,7 +48,7 @@ class GetKafkaTests(unittest.TestCase):
         self.addCleanup(folder.cleanup)
         self.clone = Path(folder.name, "a clone")
         self.cache = self.clone / ".run/kafka"
-        for script in ("tests/get-kafka.sh", "tests/runner/common.sh", "deploy/scripts/requirements.sh"):
+        for script in ("tests/get-kafka.sh", "tests/runner/common.sh", "tests/runner/packages.sh", "deploy/scripts/requirements.sh"):
             (self.clone / script).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(CHECKOUT / script, self.clone / script)
 

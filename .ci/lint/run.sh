@@ -9,16 +9,14 @@ usage() {
   cat <<'END'
 Run flake8 on Python files, mypy on Python files other than tests, and ESLint on JavaScript files. Files in .ci/lint/exempt.txt are left out.
 
-Missing tools are installed: flake8, mypy, nodejs and npm with apt-get, and ESLint with npm into .run/lint.
-Exit codes: 0 no findings, 1 findings, 2 bad arguments or a tool that could not be installed.
+The script offers to install flake8, mypy, nodejs and npm with apt-get, and is skipped without them. It installs ESLint with npm into .run/lint.
+Exit codes: 0 no findings, 1 findings, 2 bad arguments or a failed installation of ESLint.
 END
 }
 [ $# -eq 0 ] || help_or_refuse "$@"
 
-require_command flake8 flake8
-require_command mypy mypy
-require_command node nodejs
-require_command npm npm
+offer_packages "${lint_packages[@]}"
+can_check "linters" "${lint_packages[@]}" || exit 0
 
 # ESLint comes from npm, because Debian 12 has ESLint 6, which predates the operators ?. and ?? of the dashboard.
 tools=$root/.run/lint

@@ -14,27 +14,11 @@ require_dotnet() {
   esac
 }
 
-# Debian does not put the PostgreSQL server programs on the PATH.
-have_postgresql() {
-  command -v pg_ctl >/dev/null 2>&1 || [ -n "$(find /usr/lib/postgresql -name pg_ctl -print -quit 2>/dev/null)" ]
-}
-
-require_postgresql() {
-  have_postgresql && return
-  install_packages postgresql
-  have_postgresql || fail_missing "the PostgreSQL server (Debian package postgresql)."
-}
-
 # require_command COMMAND PACKAGE
 require_command() {
   command -v "$1" >/dev/null 2>&1 && return
   install_packages "$2"
   command -v "$1" >/dev/null 2>&1 || fail_missing "the command $1 (Debian package $2)."
-}
-
-# Debian ships the part of Python that creates virtual environments as a separate package.
-require_venv() {
-  /usr/bin/python3 -c 'import ensurepip' 2>/dev/null || install_packages python3-venv
 }
 
 # dotnet_build ARGUMENT...: with tiered compilation, the compiler spends most of a build in instrumented code. A large gen0 budget keeps its
@@ -55,7 +39,7 @@ apt_install() {
   local log apt=(env DEBIAN_FRONTEND=noninteractive apt-get)
   if [ "$(id -u)" -ne 0 ]; then
     command -v sudo >/dev/null 2>&1 || fail_missing "$*. Run as root: apt-get install -y $*"
-    apt=(sudo ${SUDO_NO_PROMPT:+--non-interactive} "${apt[@]}")
+    apt=(sudo "${apt[@]}")
   fi
   if ! log=$("${apt[@]}" install -y --no-install-recommends "$@" 2>&1 </dev/null) \
     && ! log=$("${apt[@]}" update 2>&1 && "${apt[@]}" install -y --no-install-recommends "$@" 2>&1 </dev/null); then

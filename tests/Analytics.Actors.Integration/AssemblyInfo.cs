@@ -4,4 +4,5 @@ using Analytics.Actors.Tests;
 // The longest classes start first, so that no long class runs alone at the end.
 [assembly: CollectionBehavior(CollectionBehavior.CollectionPerClass, MaxParallelThreads = 3)]
 [assembly: TestCollectionOrderer("Analytics.Actors.Integration.Support.LongestFirst", "Analytics.Actors.Integration")]
+[assembly: TestFramework("Analytics.Actors.Tests.SkippingFramework", "Analytics.Actors.Integration")]
 [assembly: TestLog.PerTest]

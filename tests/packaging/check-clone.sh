@@ -20,7 +20,8 @@ fi
 # shellcheck source=tests/packaging/installed.sh
 . "$root/tests/packaging/installed.sh"
 require_dotnet
-require_venv
+offer_packages python3-venv
+can_check "fresh clone" python3-venv || exit 0
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

@@ -9,10 +9,10 @@ usage() {
   cat <<'END'
 Check the files in deploy/ and every shell script in the repository.
 
-The script installs any missing Debian packages among shellcheck, yamllint, prometheus, nginx, jq and openssl. If systemd is running,
-Debian then starts the nginx and Prometheus services. Kubernetes manifests are checked if kubectl is installed, and Compose files if
-docker compose is installed. The GitHub workflows are checked with actionlint, which micromamba installs into .run if necessary.
-Exit codes: 0 success, 1 a check failed, 2 invalid arguments or a package could not be installed.
+The script offers to install the Debian packages shellcheck, yamllint, prometheus, nginx, jq and openssl, and skips the checks of a
+package that stays missing. Kubernetes manifests are checked if kubectl is installed, and Compose files if docker compose is installed.
+The GitHub workflows are checked with actionlint, which micromamba installs into .run if necessary.
+Exit codes: 0 success, 1 a check failed, 2 invalid arguments.
 END
 }
 
@@ -21,12 +21,7 @@ END
 cd "$root" || exit 2
 # Debian puts nginx only on root's PATH.
 PATH=$PATH:/usr/sbin
-require_command shellcheck shellcheck
-require_command yamllint yamllint
-require_command promtool prometheus
-require_command nginx nginx
-require_command jq jq
-require_command openssl openssl
+offer_packages "${deployment_packages[@]}"
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -112,13 +107,15 @@ END
 
 mapfile -t yaml < <(files . '*.yaml' '*.yml')
 mapfile -t json < <(files deploy '*.json')
-check "scripts (shellcheck)" shell_scripts
-check "YAML (yamllint)" yamllint --strict -c deploy/yamllint.yaml "${yaml[@]}"
-check "JSON (jq)" jq -e . "${json[@]}"
-check "scrape configuration (promtool)" prometheus_files
-check "alert rule tests (promtool)" promtool test rules deploy/monitoring/alerts.test.yaml
-check "lag for autoscaling (promtool)" scaling
-check "nginx" site
+can_check "shell scripts" shellcheck && check "scripts (shellcheck)" shell_scripts
+can_check "YAML files" yamllint && check "YAML (yamllint)" yamllint --strict -c deploy/yamllint.yaml "${yaml[@]}"
+can_check "JSON files" jq && check "JSON (jq)" jq -e . "${json[@]}"
+if can_check "Prometheus files" prometheus; then
+  check "scrape configuration (promtool)" prometheus_files
+  check "alert rule tests (promtool)" promtool test rules deploy/monitoring/alerts.test.yaml
+  check "lag for autoscaling (promtool)" scaling
+fi
+can_check "nginx site" nginx openssl && check "nginx" site
 if command -v kubectl >/dev/null 2>&1; then
   for overlay in production autoscaling; do check "manifests: $overlay (kustomize)" kustomized "$overlay"; done
   check "manifests: production with deployed code (kustomize)" with_deployed_code

@@ -25,7 +25,8 @@ done
 # shellcheck source=tests/packaging/installed.sh
 . "$root/tests/packaging/installed.sh"
 require_dotnet
-require_command python3 python3
+offer_packages python3-venv
+can_check "packages" python3-venv || exit 0
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

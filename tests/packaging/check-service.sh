@@ -9,8 +9,8 @@ root=$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../.." && pwd)
 usage() {
   cat <<END
 Test installation, upgrade, rollback, backup, restore and removal of the service in a disposable sandbox (systemd in separate namespaces).
-The only change to this machine is that missing Debian packages are installed. The check requires root and the output of
-deploy/scripts/build.sh. It is skipped without them.
+The script offers to install missing Debian packages, and changes nothing else on this machine. The check requires these packages, root
+and the output of deploy/scripts/build.sh. It is skipped without them.
 END
 }
 [ $# -eq 0 ] || help_or_refuse "$@"
@@ -21,17 +21,10 @@ skip_all() {
   exit
 }
 [ "$(id -u)" -eq 0 ] || skip_all "the check needs root"
-command -v systemctl >/dev/null || command -v apt-get >/dev/null || skip_all "systemd is not installed"
 unshare --mount --pid --net --uts --ipc --cgroup --fork true 2>/dev/null || skip_all "this system does not allow namespaces"
 [ -x "$program/analytics" ] || skip_all ".run/build is missing; run deploy/scripts/build.sh first"
-require_command systemctl systemd
-require_command dbus-daemon dbus
-require_command pgrep procps
-require_command ip iproute2
-require_command curl curl
-require_command python3 python3
-require_command sqlite3 sqlite3
-require_postgresql
+offer_packages "${service_packages[@]}"
+can_check "systemd service" "${service_packages[@]}" || exit 0
 
 work=$(mktemp -d)
 machine=""

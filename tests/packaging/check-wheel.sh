@@ -18,7 +18,8 @@ END
 packages=$(readlink -f "$1") venv=$(readlink -f "$2")
 # shellcheck source=tests/packaging/installed.sh
 . "$root/tests/packaging/installed.sh"
-require_venv
+offer_packages python3-venv
+can_check "wheel" python3-venv || exit 0
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

@@ -2,6 +2,8 @@
 
 # shellcheck source=deploy/scripts/requirements.sh
 . "${root:?}/deploy/scripts/requirements.sh"
+# shellcheck source=tests/runner/packages.sh
+. "$root/tests/runner/packages.sh"
 
 help_or_refuse() { # help_or_refuse ARGUMENT...: calls the script's function "usage" for --help, and rejects any other argument
   case $* in

@@ -1,34 +1,42 @@
-# Installs what the tests need beyond the .NET SDK and Python. test.sh sources this file.
+# Provides what the tests need beyond the .NET SDK. test.sh sources this file.
+# shellcheck disable=SC2154
 
-install_components() {
-  local shell
-  require_postgresql
-  for shell in zsh fish; do (require_command "$shell" "$shell") || echo "The completion tests for $shell will be skipped." >&2; done
-  (require_command chromium chromium) || echo "The dashboard tests will be skipped." >&2
-  python3 -c 'import numpy' 2>/dev/null || /usr/bin/python3 -c 'import numpy' 2>/dev/null || (install_packages python3-numpy) \
-    || echo "The NumPy tests will be skipped." >&2
+packages_of() { # packages_of PART: prints the Debian packages that a tier or suite uses
+  local component=(chromium postgresql python3-numpy) kafka=(curl default-jdk-headless)
+  case $1 in
+    default) echo "${component[@]}" ;;
+    gate)
+      echo "${component[@]}" "${kafka[@]}" fish iproute2 pgbouncer python3-pandas zsh
+      echo "${deployment_packages[@]}" "${lint_packages[@]}" "${website_packages[@]}"
+      ;;
+    faults) echo "${kafka[@]}" iproute2 postgresql ;;
+    properties | benchmarks | performance) echo "${component[@]}" "${kafka[@]}" python3-pandas ;;
+    # The tests of the manual use Debian's interpreter, whichever Python is first on the PATH.
+    manual) echo python3-sklearn python3-venv ;;
+    packaging)
+      echo python3-venv
+      [ "$(id -u)" -ne 0 ] || echo "${service_packages[@]}"
+      ;;
+  esac
+}
+
+install_for() { # install_for PART...: asks at most once, before the build
+  local part packages=python3
+  [ "$*" != quick ] || ANALYTICS_TEST_INSTALL=no
+  for part; do packages+=" $(packages_of "$part")"; done
+  # shellcheck disable=SC2086
+  offer_packages $packages
+  export ANALYTICS_TEST_INSTALL=no
+  have_package python3 || fail_missing "the command python3 (Debian package python3)."
 }
 
 install_kafka() { # install_kafka [OPTION]...: takes the options of get-kafka.sh
   local variable variables
+  if ! have_command java && [ -z "${JAVA_HOME-}" ]; then
+    echo "Java is not installed, so the tests on a real Kafka will be skipped." >&2
+    unset ANALYTICS_TEST_KAFKA ANALYTICS_TEST_OLD_KAFKA
+    return
+  fi
   variables=$(tests/get-kafka.sh "$@") || echo "The tests on a missing Kafka will be skipped${ANALYTICS_ALLOWED_SKIPS:+, which fails this run}." >&2
   while read -r variable; do [ -z "$variable" ] || export "${variable?}"; done <<<"$variables"
-  [ -n "${JAVA_HOME-}" ] || require_command javac default-jdk-headless
-}
-
-install_for_long_tests() {
-  install_components
-  install_kafka --current
-  python3 -c 'import pandas' 2>/dev/null || /usr/bin/python3 -c 'import pandas' 2>/dev/null || (install_packages python3-pandas) \
-    || echo "The pandas tests will be skipped." >&2
-  (require_command ip iproute2) || echo "The tests with network namespaces will be skipped." >&2
-  [ -x /usr/sbin/pgbouncer ] || require_command pgbouncer pgbouncer
-  # Background steps install further packages, and cannot ask for a password.
-  [ "$(id -u)" -eq 0 ] || ! command -v sudo >/dev/null || sudo -n true 2>/dev/null || [ ! -t 0 ] || sudo -v
-}
-
-install_for_manual() {
-  # The tests of the manual use Debian's interpreter, whichever Python is first on the PATH.
-  /usr/bin/python3 -c 'import sklearn' 2>/dev/null || install_packages python3-sklearn
-  require_venv
 }

@@ -61,7 +61,6 @@ default_tests() {
   integration_tests "$gate_filter&Tier!=Gate"
 }
 run_default() {
-  install_components
   build || return
   side_by_side default_simulation default_tests
   return 0
@@ -77,7 +76,7 @@ gate_tests() {
   integration_tests "$gate_filter"
 }
 run_gate() {
-  install_for_long_tests
+  install_kafka --current
   side_by_side static_checks build_with_analyzers
   passed build || return
   build_programs
@@ -86,7 +85,6 @@ run_gate() {
 }
 
 run_faults() {
-  install_for_long_tests
   # This suite also needs the oldest supported Kafka.
   install_kafka
   build || return
@@ -104,7 +102,7 @@ property_tests() {
   integration_tests Suite=properties
 }
 run_properties() {
-  install_for_long_tests
+  install_kafka --current
   build || return
   # Some property tests of the gate run again, with more cases.
   local -x ANALYTICS_SCALE=${ANALYTICS_SCALE:-6}
@@ -119,7 +117,7 @@ install_wheel() (
   python3 -B deploy/wheel/wheel_builder.py "$(native_runtime)" "$work" .run/build && pip_install "$work/venv" "$work"/*.whl
 )
 run_manual() {
-  install_for_manual
+  has_packages python3-sklearn python3-venv || return 0
   build && publish && step venv "installation of the wheel" install_wheel || return
   export ANALYTICS_TEST_VENV=$work/venv
   integration_tests Suite=manual
@@ -131,21 +129,21 @@ packages() { publish && step packages "packages" tests/packaging/check-packages.
 run_packaging() {
   # Users have the runtime's default.
   local -x DOTNET_EnableWriteXorExecute=1
-  require_venv
+  has_packages python3-venv || return 0
   side_by_side fresh_clone packages
   step service "systemd service" tests/packaging/check-service.sh
   return 0
 }
 
 run_benchmarks() {
-  install_for_long_tests
+  install_kafka --current
   build && publish && precompile_workshop || return
   integration_tests Suite=benchmarks
   return 0
 }
 
 run_performance() {
-  install_for_long_tests
+  install_kafka --current
   build || return
   build_programs
   # These are the runtime's defaults.

@@ -27,6 +27,13 @@ step() { # step ID TITLE COMMAND...: a step that has already run only returns it
   passed "$id"
 }
 
+has_packages() { # has_packages PACKAGE...: records the current tier or suite as skipped, and fails, if a package is missing
+  local notice
+  notice=$(can_check "$part" "$@") && return
+  step "$part" "$part" echo "$notice"
+  return 1
+}
+
 passed() { # passed ID: returns the exit code of a step that has run
   local code
   read -r code _ <"$results/$1.exit" && return "$code"
@@ -34,9 +41,8 @@ passed() { # passed ID: returns the exit code of a step that has run
 
 side_by_side() { # side_by_side BACKGROUND FOREGROUND: runs two functions, and prints the output of the first one afterwards
   # Job control gives the background function its own process group, so that an interrupted run can stop all its processes.
-  # That group cannot read the terminal, so sudo must not ask for a password in it.
   set -m
-  { SUDO_NO_PROMPT=1 "$1" || true; } </dev/null >"$work/$1.output" 2>&1 &
+  { "$1" || true; } </dev/null >"$work/$1.output" 2>&1 &
   local background=$!
   set +m
   "$2"

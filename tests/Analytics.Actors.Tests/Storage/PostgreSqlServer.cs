@@ -18,8 +18,8 @@ public sealed class PostgreSqlServer : IDisposable
     internal const string ConnectTimeout = "Timeout=180";
 
     private const string User = "postgres";
-    private readonly DirectoryInfo folder = Directory.CreateTempSubdirectory("analytics-pg-");
     private readonly string binaries = FindBinaries();
+    private readonly DirectoryInfo folder = Directory.CreateTempSubdirectory("analytics-pg-");
     private readonly ReservedPort reserved = new();
     private readonly string? networkNamespace;
     private readonly string host;
@@ -157,7 +157,7 @@ public sealed class PostgreSqlServer : IDisposable
             : null;
         var found = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':').Prepend(Path.Combine(newest ?? "", "bin"))
             .FirstOrDefault(path => File.Exists(Path.Combine(path, "pg_ctl")));
-        return found ?? throw new InvalidOperationException("These tests need PostgreSQL's own programs. On Debian and Ubuntu: apt-get install postgresql.");
+        return found ?? throw new MissingPackageException("postgresql");
     }
 
     // The server refuses to run as root.

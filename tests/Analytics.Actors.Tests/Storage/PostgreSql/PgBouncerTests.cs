@@ -122,7 +122,8 @@ public sealed class PgBouncerTests(PostgreSqlServer server) : IDisposable
             server_round_robin = {roundRobin}
             """);
         // Debian installs the program outside a normal user's PATH. It refuses to run as root.
-        var program = File.Exists("/usr/sbin/pgbouncer") ? "/usr/sbin/pgbouncer" : "pgbouncer";
+        var program = $"/usr/sbin:{Environment.GetEnvironmentVariable("PATH")}".Split(':').Select(path => Path.Combine(path, "pgbouncer"))
+            .FirstOrDefault(File.Exists) ?? throw new MissingPackageException("pgbouncer");
         pooler = Process.Start(program, Environment.UserName == "root" ? ["--quiet", "--user", "postgres", file] : ["--quiet", file]);
         await Waiting.UntilAsync(IsListeningAsync, () => Task.FromResult("PgBouncer listens"));
         if (mode == "statement") return;
