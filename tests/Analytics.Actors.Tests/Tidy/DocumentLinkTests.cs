@@ -1,5 +1,9 @@
-using System.Text;
 using System.Text.RegularExpressions;
+using Markdig;
+using Markdig.Extensions.AutoIdentifiers;
+using Markdig.Renderers.Html;
+using Markdig.Syntax;
+using Markdig.Syntax.Inlines;
 
 namespace Analytics.Actors.Tests.Tidy;
 
@@ -9,6 +13,9 @@ namespace Analytics.Actors.Tests.Tidy;
 /// </summary>
 public partial class DocumentLinkTests
 {
+    private static readonly MarkdownPipeline GitHubForm =
+        new MarkdownPipelineBuilder().UsePipeTables().UseAutoIdentifiers(AutoIdentifierOptions.GitHub).Build();
+
     [Fact]
     public void Every_relative_link_in_the_documents_resolves()
     {
@@ -44,14 +51,14 @@ public partial class DocumentLinkTests
 
     private static IEnumerable<string> Broken(string document, string text)
     {
-        var prose = WithoutCode(text);
-        foreach (var target in Links(prose).Distinct())
+        var parsed = Markdig.Markdown.Parse(text, GitHubForm);
+        foreach (var target in Links(parsed).Distinct())
         {
-            if (Wrong(document, prose, target) is { } reason) yield return $"{Path.GetRelativePath(Repository.Root, document)}: \"{target}\": {reason}";
+            if (Wrong(document, parsed, target) is { } reason) yield return $"{Path.GetRelativePath(Repository.Root, document)}: \"{target}\": {reason}";
         }
     }
 
-    private static string? Wrong(string document, string prose, string target)
+    private static string? Wrong(string document, MarkdownDocument parsed, string target)
     {
         if (Scheme().IsMatch(target) || target.StartsWith("//", StringComparison.Ordinal)) return null;
         if (target.StartsWith('/')) return "must be relative to the document: it would lead to the site's root, not the repository's";
@@ -60,7 +67,7 @@ public partial class DocumentLinkTests
         if (Path.GetRelativePath(Repository.Root, path).StartsWith("..", StringComparison.Ordinal)) return "leads out of the repository";
         if (parts[0].Length > 0 && !Exists(path)) return "there is no such file or folder";
         if (parts.Length == 1 || !path.EndsWith(".md", StringComparison.Ordinal)) return null;
-        var headings = Anchors(parts[0].Length == 0 ? prose : WithoutCode(File.ReadAllText(path)));
+        var headings = Anchors(parts[0].Length == 0 ? parsed : Markdig.Markdown.Parse(File.ReadAllText(path), GitHubForm));
         return headings.Contains(parts[1]) ? null : $"there is no such heading; there are: {string.Join(", ", headings)}";
     }
 
@@ -78,56 +85,14 @@ public partial class DocumentLinkTests
         return true;
     }
 
-    private static IEnumerable<string> Links(string prose) =>
-        InlineLink().Matches(prose).Concat(Definition().Matches(prose)).Concat(Reference().Matches(prose))
-            .Select(match => match.Groups["target"].Value.Trim('<', '>'));
-
-    // Builds anchors as the common Git hosts do: lower case, no punctuation, hyphens for spaces, and numbered duplicates.
-    private static List<string> Anchors(string prose)
+    private static IEnumerable<string> Links(MarkdownDocument parsed)
     {
-        var anchors = new List<string>();
-        foreach (Match heading in Heading().Matches(prose))
-        {
-            var text = LinkText().Replace(heading.Groups["text"].Value.Trim(), "${text}");
-            var anchor = new StringBuilder();
-            foreach (var c in text.ToLowerInvariant())
-            {
-                if (char.IsLetterOrDigit(c) || c is '-' or '_') anchor.Append(c);
-                else if (c == ' ') anchor.Append('-');
-            }
-
-            var name = anchor.ToString();
-            for (var repeat = 1; anchors.Contains(name); repeat++) name = $"{anchor}-{repeat}";
-            anchors.Add(name);
-        }
-
-        return anchors;
+        var html = parsed.Descendants<HtmlBlock>().Select(block => block.Lines.ToString()).Concat(parsed.Descendants<HtmlInline>().Select(tag => tag.Tag));
+        return parsed.Descendants<LinkInline>().Select(link => link.Url ?? "")
+            .Concat(html.SelectMany(text => HtmlLink().Matches(text)).Select(match => match.Groups["target"].Value));
     }
 
-    // Code samples contain no links, so fenced blocks and inline code are removed. In a heading, only the backticks are removed.
-    private static string WithoutCode(string text)
-    {
-        var prose = new StringBuilder();
-        string? fence = null;
-        foreach (var line in text.ReplaceLineEndings("\n").Split('\n'))
-        {
-            var mark = Fence().Match(line).Groups["mark"].Value;
-            if (fence is null && mark.Length > 0)
-            {
-                fence = mark;
-            }
-            else if (fence is not null)
-            {
-                if (mark.Length >= fence.Length && mark[0] == fence[0] && line.Trim() == mark) fence = null;
-            }
-            else
-            {
-                prose.Append(line.StartsWith('#') ? line.Replace("`", "") : InlineCode().Replace(line, "")).Append('\n');
-            }
-        }
-
-        return prose.ToString();
-    }
+    private static List<string> Anchors(MarkdownDocument parsed) => [.. parsed.Descendants<HeadingBlock>().Select(heading => heading.GetAttributes().Id!)];
 
     private static IEnumerable<string> Documents()
     {
@@ -144,26 +109,9 @@ public partial class DocumentLinkTests
         }
     }
 
-    [GeneratedRegex("""\]\((?<target><[^>\n]*>|[^\s)]+)(\s+"[^"]*")?\)""")]
-    private static partial Regex InlineLink();
-
-    [GeneratedRegex("""^ {0,3}\[[^\]\n]+\]:\s*(?<target>\S+)""", RegexOptions.Multiline)]
-    private static partial Regex Definition();
-
-    [GeneratedRegex("(?:href|src)=\"(?<target>[^\"]*)\"")]
-    private static partial Regex Reference();
-
-    [GeneratedRegex("""^#{1,6}\s+(?<text>.+?)\s*#*$""", RegexOptions.Multiline)]
-    private static partial Regex Heading();
-
-    [GeneratedRegex("""\[(?<text>[^\]]*)\]\([^)]*\)""")]
-    private static partial Regex LinkText();
-
-    [GeneratedRegex("""^\s*(?<mark>`{3,}|~{3,})""")]
-    private static partial Regex Fence();
-
-    [GeneratedRegex("(`+)[^`]+\\1")]
-    private static partial Regex InlineCode();
+    // Markdig does not parse the attributes of HTML.
+    [GeneratedRegex("(?:href|src|srcset)=\"(?<target>[^\"]*)\"")]
+    private static partial Regex HtmlLink();
 
     [GeneratedRegex("^[a-zA-Z][a-zA-Z0-9+.-]*:")]
     private static partial Regex Scheme();
