@@ -1,7 +1,7 @@
 namespace Analytics.Actors.Node.Configuration;
 
 /// <summary>
-/// Lists the librdkafka options that users must not change because a system invariant depends on them (see docs/architecture.md). Each rule includes the
+/// Lists the librdkafka options that users must not change because a system invariant depends on them (see docs/internals). Each rule includes the
 /// reason for the error message.
 /// </summary>
 internal static class KafkaOptionRules

@@ -12,7 +12,7 @@ namespace Analytics.Actors.Simulation;
 /// host or the store break a rule. A bug can hold state, so each instance serves one run.
 /// </summary>
 /// <param name="Name">The name for <c>--bug</c>.</param>
-/// <param name="Breaks">The name of an invariant in docs/architecture.md, a colon, and the specific rule that the bug breaks.</param>
+/// <param name="Breaks">The name of an invariant in docs/architecture.md or docs/internals, a colon, and the rule that the bug breaks.</param>
 internal record PlantedBug(string Name, string Breaks)
 {
     /// <summary>Replaces a message that a node receives.</summary>

@@ -3,7 +3,7 @@ using Analytics.Actors.Simulation;
 
 namespace Analytics.Actors.Tests.Tidy;
 
-/// <summary>Keeps the invariants in docs/architecture.md and the planted bugs of the simulator consistent.</summary>
+/// <summary>Keeps the invariants in docs/architecture.md and docs/internals and the planted bugs of the simulator consistent.</summary>
 public partial class InvariantTests
 {
     private static readonly string[] WithoutPlantedBug =
@@ -23,7 +23,7 @@ public partial class InvariantTests
     {
         var invariants = ReadInvariants();
         Bugs().Where(bug => !invariants.Contains(bug.Invariant)).Select(bug => bug.Name)
-            .ShouldBeEmpty("Start the description of each bug with the name of an invariant in docs/architecture.md and a colon.");
+            .ShouldBeEmpty("Start the description of each bug with the name of an invariant in docs/architecture.md or docs/internals, and a colon.");
     }
 
     [Fact]
@@ -33,13 +33,21 @@ public partial class InvariantTests
 
     private static IEnumerable<PlantedBug> Bugs() => PlantedBugs.All.Select(make => make());
 
-    private static List<string> ReadInvariants() =>
-    [
-        .. File.ReadLines(Path.Combine(Repository.Root, "docs", "architecture.md"))
-            .SkipWhile(line => line != "## Invariants").Skip(1).TakeWhile(line => !line.StartsWith('#'))
-            .Where(line => line.StartsWith("- ", StringComparison.Ordinal))
-            .Select(line => NamedItem().Match(line) is { Success: true } match ? match.Groups["name"].Value : line),
-    ];
+    private static List<string> ReadInvariants()
+    {
+        List<string> names = [];
+        var isInvariant = false;
+        var pages = Repository.Files("docs/internals", "*.md").Append(Path.Combine(Repository.Root, "docs", "architecture.md"));
+        foreach (var line in pages.SelectMany(File.ReadLines))
+        {
+            if (line.StartsWith('#')) isInvariant = line.TrimStart('#') == " Invariants";
+            if (isInvariant && line.StartsWith("- ", StringComparison.Ordinal))
+                names.Add(NamedItem().Match(line) is { Success: true } match ? match.Groups["name"].Value : line);
+        }
+
+        names.ShouldBeUnique();
+        return names;
+    }
 
     [GeneratedRegex("^- `(?<name>[a-z-]+)`: ")]
     private static partial Regex NamedItem();

@@ -60,13 +60,13 @@ public partial class LayerTests
     }
 
     [Fact]
-    public void The_architecture_page_lists_every_source_folder()
+    public void The_code_map_lists_every_source_folder()
     {
-        var lines = File.ReadAllLines(Path.Combine(Repository.Root, "docs", "architecture.md"));
+        var lines = File.ReadAllLines(Path.Combine(Repository.Root, "docs", "internals", "code-map.md"));
         var folders = Repository.Files("src", "*.cs").Select(file => Repository.Relative(file).Split('/')).Where(path => path.Length > 3)
             .Select(path => $"{path[1].Split('.')[^1]}/{path[2]}").Distinct();
         lines.Select(line => Regex.Match(line, @"^\| (\w+/\w+) \|").Groups[1].Value).Where(folder => folder.Length > 0)
-            .ShouldBe(folders, ignoreOrder: true, "give each folder one row in docs/architecture.md, after the folders that it uses");
+            .ShouldBe(folders, ignoreOrder: true, "give each folder one row in docs/internals/code-map.md, after the folders that it uses");
     }
 
     [Fact]
