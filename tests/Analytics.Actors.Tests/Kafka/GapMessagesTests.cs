@@ -18,4 +18,10 @@ public sealed class GapMessagesTests
             manual.ShouldContain($"`{words[0]}`");
         }
     }
+
+    [Theory]
+    [InlineData(2, false)]
+    [InlineData(6, true)]
+    public void Only_a_topic_with_too_many_partitions_may_need_to_be_deleted(int partitions, bool mentionsDeletion) =>
+        GapMessages.PartitionMismatch("METERS", shards: 4, partitions).Contains("re-create", StringComparison.OrdinalIgnoreCase).ShouldBe(mentionsDeletion);
 }
