@@ -5,6 +5,9 @@
 gate_filter=$(printf 'Suite!=%s&' "${suites[@]}")'Suite!=performance'
 
 unit_tests() { run_tests "$part unit" Analytics.Actors.Tests "$@"; }
+# The tests of one collection run one at a time, and mostly wait. They get their own process beside the other unit tests.
+isolated_tests() { run_tests "$part isolated" Analytics.Actors.Tests "$1&Collection=alone"; }
+parallel_tests() { unit_tests "$1&Collection!=alone"; }
 integration_tests() { run_tests "$part integration" Analytics.Actors.Integration "$@"; }
 
 # The analyzers take half of the build time, so only the gate runs them.
@@ -55,24 +58,28 @@ run_quick() {
   return 0
 }
 
-default_simulation() { step seeds "simulator: 12 seeds" simulate --seeds 12; }
+default_background() {
+  isolated_tests "$gate_filter&Tier!=Gate"
+  step seeds "simulator: 12 seeds" simulate --seeds 12
+}
 default_tests() {
-  unit_tests "$gate_filter&Tier!=Gate"
+  parallel_tests "$gate_filter&Tier!=Gate"
   integration_tests "$gate_filter&Tier!=Gate"
 }
 run_default() {
   build || return
-  side_by_side default_simulation default_tests
+  side_by_side default_background default_tests
   return 0
 }
 
-gate_simulation() {
+gate_background() {
+  isolated_tests "$gate_filter"
   step python "tests of the shipped Python modules" python_tests cluster-config/modules
   step seeds "simulator: 36 seeds" simulate --seeds 36
   step bugs "simulator: one planted bug per invariant" simulate --bugs --one-per-invariant
 }
 gate_tests() {
-  unit_tests "$gate_filter"
+  parallel_tests "$gate_filter"
   integration_tests "$gate_filter"
 }
 run_gate() {
@@ -80,7 +87,7 @@ run_gate() {
   side_by_side static_checks build_with_analyzers
   passed build || return
   build_programs
-  side_by_side gate_simulation gate_tests
+  side_by_side gate_background gate_tests
   return 0
 }
 

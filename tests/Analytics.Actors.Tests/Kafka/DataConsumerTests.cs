@@ -6,7 +6,7 @@ using Analytics.Actors.Tests.Workshop.Bench;
 namespace Analytics.Actors.Tests.Kafka;
 
 [Trait("Tier", "Component")]
-[Collection(IsolatedTests.Name)]
+[Collection(IsolatedTests.Name), Trait(IsolatedTests.Trait, IsolatedTests.Name)]
 public class DataConsumerTests(BrokerFixture fixture) : IClassFixture<BrokerFixture>
 {
     [Fact]

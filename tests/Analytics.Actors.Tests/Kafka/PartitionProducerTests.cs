@@ -8,7 +8,7 @@ using TopicPartition = Analytics.Actors.Core.TopicPartition;
 namespace Analytics.Actors.Tests.Kafka;
 
 [Trait("Tier", "Component")]
-[Collection(IsolatedTests.Name)]
+[Collection(IsolatedTests.Name), Trait(IsolatedTests.Trait, IsolatedTests.Name)]
 public class PartitionProducerTests(BrokerFixture fixture) : IClassFixture<BrokerFixture>
 {
     [Fact]

@@ -46,7 +46,8 @@ public partial class RepeatabilityTests
     // test starts a process at that moment, the bind fails and librdkafka aborts the test host.
     [Fact]
     public void Tests_that_take_a_broker_down_run_alone() => Find(UnitTests, TakesBrokerDown())
-        .Where(finding => !File.ReadAllText(Path.Combine(Repository.Root, finding.File)).Contains("IsolatedTests.Name)]", StringComparison.Ordinal))
+        .Where(finding => !File.ReadAllText(Path.Combine(Repository.Root, finding.File))
+            .Contains("Collection(IsolatedTests.Name)", StringComparison.Ordinal))
         .ShouldBeEmpty("add the class to the collection IsolatedTests");
 
     // test.sh repeats a test that fails with a TimeoutException, which would hide a lost result.

@@ -7,7 +7,7 @@ using Analytics.Actors.Tests.Workshop.Bench;
 namespace Analytics.Actors.Tests.Node.Http;
 
 /// <summary>Tests a node that restarts before its brokers, as after a reboot. The node waits and reports the reason in one line.</summary>
-[Collection(IsolatedTests.Name)]
+[Collection(IsolatedTests.Name), Trait(IsolatedTests.Trait, IsolatedTests.Name)]
 [Trait("Tier", "Gate")]
 public sealed class NodeRestartTests : IDisposable
 {

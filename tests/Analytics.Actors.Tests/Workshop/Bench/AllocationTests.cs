@@ -7,9 +7,9 @@ namespace Analytics.Actors.Tests.Workshop.Bench;
 /// <summary>
 /// No hot path allocates more than its limit in tests/Analytics.Actors.Benchmarks/HotPaths.cs. A garbage collection anywhere in the process clears
 /// weakly held caches, and refilling them allocates. Therefore no other test runs at the same time, and each run happens in a no-GC region.
-/// Background threads can still end that region early. That only adds bytes, so the test uses the smallest of a fixed number of samples.
+/// Background threads can still end that region early. That only adds bytes, so one of a few samples must be within the limit.
 /// </summary>
-[Collection(IsolatedTests.Name)]
+[Collection(IsolatedTests.Name), Trait(IsolatedTests.Trait, IsolatedTests.Name)]
 [Trait("Tier", "Gate")]
 public sealed class AllocationTests(ITestOutputHelper output)
 {
@@ -30,7 +30,8 @@ public sealed class AllocationTests(ITestOutputHelper output)
             path.Run();
         }
 
-        var each = Enumerable.Range(0, Samples).Min(_ => BytesOfOne(path));
+        var each = BytesOfOne(path);
+        for (var sample = 1; sample < Samples && each > path.BytesMax; sample++) each = Math.Min(each, BytesOfOne(path));
         output.WriteLine($"{path.Name}: {each:0.0} bytes, at most {path.BytesMax}");
         each.ShouldBeLessThanOrEqualTo(path.BytesMax,
             $"{path.Name} allocates more than it did. Find out what it is, for example with dotnet-trace's gc-verbose profile, rather than raising the limit");
@@ -54,8 +55,9 @@ public sealed class AllocationTests(ITestOutputHelper output)
 }
 
 /// <summary>The collection of tests that other tests in the process would disturb. These tests run last, one at a time.</summary>
+/// <remarks>test.sh runs the tests with this <see cref="Trait"/> in a process of their own, so that the others need not wait for them.</remarks>
 [CollectionDefinition(Name, DisableParallelization = true)]
 public sealed class IsolatedTests
 {
-    public const string Name = "alone";
+    public const string Name = "alone", Trait = "Collection";
 }

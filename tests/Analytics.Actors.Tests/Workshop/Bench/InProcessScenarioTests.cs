@@ -4,7 +4,7 @@ using Analytics.Actors.Workshop.Bench.InProcess;
 namespace Analytics.Actors.Tests.Workshop.Bench;
 
 /// <summary>Runs the benchmarks that need no Kafka at a small scale. Each benchmark fails by itself if a record was not applied.</summary>
-[Collection(IsolatedTests.Name)]
+[Collection(IsolatedTests.Name), Trait(IsolatedTests.Trait, IsolatedTests.Name)]
 [Trait("Tier", "Gate")]
 public sealed class InProcessScenarioTests
 {
