@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Workers;
 using Analytics.Actors.Tests.Node.Http;
 using Analytics.Actors.Tests.Tool.Cli;
 using Analytics.Actors.Tests.Tool.Recompute;
@@ -29,7 +30,12 @@ internal sealed class DeploymentCluster : IAsyncDisposable
 
     public LiveNode Node => nodes[0];
 
-    public NodeOptions Options => LiveNode.Options(project.Broker.BootstrapServers, PathOf("")) with { Code = new CodeOptions { Deploy = true } };
+    public NodeOptions Options => LiveNode.Options(project.Broker.BootstrapServers, PathOf("")) with
+    {
+        Code = new CodeOptions { Deploy = true },
+        // Every version of every module starts its own processes.
+        Workers = new Dictionary<string, WorkerLimits> { ["default"] = new(Processes: 1, Threads: 4) },
+    };
 
     /// <param name="m">Further keys of module m.</param>
     public static string Text(string m = "", string otherRetries = "2") => $$"""
