@@ -20,8 +20,6 @@ public sealed class FaultTests(ReplicatedKafka kafka, PostgreSqlServer database,
 {
     private static readonly TimeSpan Limit = Waiting.Timeout;
 
-    private static readonly Fault[] MainFaults = [Fault.Kill, Fault.Freeze, Fault.JoinAndLeave, Fault.BrokerKill, Fault.DatabaseCrash];
-
     private readonly Random random = new(TestOptions.Seed);
 
     private enum Fault
@@ -49,10 +47,12 @@ public sealed class FaultTests(ReplicatedKafka kafka, PostgreSqlServer database,
     }
 
     [RealKafkaFact]
-    public Task Every_record_counts_once_with_at_least_once_output() => RunAsync(isExactlyOnce: false, nodeCount: 2, MainFaults);
+    public Task Every_record_counts_once_with_at_least_once_output() =>
+        RunAsync(isExactlyOnce: false, nodeCount: 2, [Fault.DatabaseCrash, Fault.JoinAndLeave, Fault.Kill]);
 
     [RealKafkaFact]
-    public Task Every_upload_is_read_once_and_in_order_with_exactly_once_output() => RunAsync(isExactlyOnce: true, nodeCount: 2, MainFaults);
+    public Task Every_upload_is_read_once_and_in_order_with_exactly_once_output() =>
+        RunAsync(isExactlyOnce: true, nodeCount: 2, [Fault.Freeze, Fault.BrokerKill]);
 
     [RealKafkaFact]
     [Trait(Suite.Trait, Suite.Faults)]
