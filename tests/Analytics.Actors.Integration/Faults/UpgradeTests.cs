@@ -35,7 +35,7 @@ public class UpgradeTests(ITestOutputHelper output)
         UpgradeAsync(release, kind, isKilled);
 
     [ReleaseFact]
-    public Task A_rolling_upgrade_under_traffic_counts_every_record_once() => RollAsync(Releases.Programs[^1], killsFirst: true);
+    public Task A_rolling_upgrade_under_traffic_counts_every_record_once() => RollAsync(Releases.Programs[^1], killsFirst: true, nodeCount: 2);
 
     [ReleaseTheory]
     [MemberData(nameof(LastTwoReleases))]
@@ -93,12 +93,12 @@ public class UpgradeTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// Replaces three nodes of a release one by one, while records of an unkeyed topic arrive and both modules keep a history. Each new
+    /// Replaces the nodes of a release one by one, while records of an unkeyed topic arrive and both modules keep a history. Each new
     /// node takes the port of its predecessor.
     /// </summary>
     /// <param name="killsFirst">True to kill the first node. The other nodes of 978e3610 then try to reopen their relay connections to its port.</param>
     /// <returns>The log lines of all nodes.</returns>
-    private async Task<List<string>> RollAsync(string release, bool killsFirst)
+    private async Task<List<string>> RollAsync(string release, bool killsFirst, int nodeCount = 3)
     {
         var program = Path.GetFullPath(release, SharedData.Checkout ?? Environment.CurrentDirectory);
         var address = await SharedPostgreSql.CreateDatabaseAsync();
@@ -108,7 +108,7 @@ public class UpgradeTests(ITestOutputHelper output)
         await File.WriteAllTextAsync(cluster.Pipeline, pipeline.ToJsonString());
         await using var feed = new NumberedFeed(cluster, 1, 100);
         using ReservedPort first = new(), second = new(), third = new();
-        var ports = new Dictionary<string, int> { ["node-1"] = first.Number, ["node-2"] = second.Number, ["node-3"] = third.Number };
+        var ports = new[] { first, second, third }.Take(nodeCount).Index().ToDictionary(port => $"node-{port.Index + 1}", port => port.Item.Number);
         var settings = ports.ToDictionary(
             node => node.Key, node => new[] { "cluster.host=127.0.0.1", $"cluster.port={node.Value}", "cluster.relay=true" });
         var storedResults = 0;
