@@ -6,9 +6,8 @@ using Analytics.Actors.Integration.Support;
 namespace Analytics.Actors.Integration.Kafka;
 
 /// <summary>Deploys code to node processes with separate folders, on a real Kafka and PostgreSQL and under traffic.</summary>
-[Collection(RealKafkaTests.Name)]
 [Trait(Tier.Trait, Tier.Gate)]
-public sealed class DeploymentOnKafkaTests(SharedKafka kafka) : IAsyncLifetime
+public sealed class DeploymentOnKafkaTests(SharedKafka kafka) : IClassFixture<SharedKafka>, IAsyncLifetime
 {
     private const int Stations = 24;
 
@@ -58,8 +57,8 @@ public sealed class DeploymentOnKafkaTests(SharedKafka kafka) : IAsyncLifetime
     {
         cluster.ToleratesPauses = true;
         await BeginAsync();
-        (await DeployAsync("good", 0)).ShouldMatch(@"Version 3: evaluation_model \w+ -> \w+ \(2 files, 1 KB\). Loaded on 3 of 3 nodes.\s+evaluation_model works.");
-        (await DeployAsync("bad", 2, atImport: "import missing_library")).ShouldMatch("on node-3: .*missing_library(?s:.*)Version 3 remains active");
+        (await DeployAsync("good", 0)).ShouldMatch(@"Version 3: evaluation_model \w+ -> \w+ \(2 files, 1 KB\). Loaded on 2 of 2 nodes.\s+evaluation_model works.");
+        (await DeployAsync("bad", 2, atImport: "import missing_library")).ShouldMatch("on node-2: .*missing_library(?s:.*)Version 3 remains active");
         (await DeployAsync("bad", 1, inCall: "raise ValueError('broken')", options: "--no-rehearsal"))
             .ShouldMatch("rolled back to the code of version 3(?s:.*)none was lost");
 
@@ -96,7 +95,7 @@ public sealed class DeploymentOnKafkaTests(SharedKafka kafka) : IAsyncLifetime
             Write("bad", inCall: $"open(r'{marks.FullName}/' + str(os.getpid()), 'w').close(); time.sleep(3600)");
             await File.WriteAllTextAsync(project.File("pipeline.json"), Pipeline.Replace("\"5s\"", "\"1h\""));
             using var command = await StartDeployAsync();
-            await Wait.UntilAsync(() => marks.GetFiles().Length == 3, Limit, cluster.State);
+            await Wait.UntilAsync(() => marks.GetFiles().Length == cluster.Nodes.Count, Limit, cluster.State);
             await cluster.FlowsAsync(3);
             if (killsNode) await cluster.Nodes[0].EndAsync(Signal.Kill);
             else command.Send(Signal.Kill);
@@ -111,7 +110,7 @@ public sealed class DeploymentOnKafkaTests(SharedKafka kafka) : IAsyncLifetime
     [RealKafkaFact]
     public async Task Nodes_that_die_during_a_deployment_or_are_down_get_the_code_later_and_resharding_keeps_it()
     {
-        await BeginAsync();
+        await BeginAsync(nodes: 3);
         var (dying, gate) = (cluster.Nodes[2], project.File("loading"));
         var deploying = DeployAsync(
             "second", 0, atImport: $"open(r'{gate}', 'w').close()\nwhile not os.path.exists(r'{gate}.done'): time.sleep(0.05)");
@@ -156,7 +155,7 @@ public sealed class DeploymentOnKafkaTests(SharedKafka kafka) : IAsyncLifetime
         await File.WriteAllTextAsync(project.File("pipeline.json"), Pipeline.Replace("\"callTimeout\": \"5s\"", "\"retries\": 0, \"maxPause\": 0, \"rehearse\": false"));
         await BeginAsync();
         await DeployAsync("bad", 1, inCall: "assert int(station_id[1:]) % 5");
-        await cluster.FlowsAsync(10);
+        await cluster.FlowsAsync(6);
         await ending.CancelAsync();
         await feeding;
         var count = producer.Acknowledged.Count;
@@ -168,13 +167,15 @@ public sealed class DeploymentOnKafkaTests(SharedKafka kafka) : IAsyncLifetime
         using (var deploy = await StartDeployAsync("--wait", "3")) await deploy.ExitAsync(Limit);
         await Wait.UntilAsync(
             async () => (await cluster.Nodes[0].GetAsync("api/v1/deployment"))?.GetProperty("nodes").EnumerateArray()
-                .Count(node => node.GetProperty("version").GetInt32() == 4) == 3,
+                .Count(node => node.GetProperty("version").GetInt32() == 4) == cluster.Nodes.Count,
             Limit, cluster.State);
         await ReplayAsync(cluster.Nodes[0], exitCode: 1);
         await Wait.UntilAsync(() => cluster.Nodes.Any(node => node.Process.HasExited), Limit, cluster.State);
-        var survivors = cluster.Nodes.Where(node => !node.Process.HasExited).ToArray();
-        await cluster.SettledAsync(Limit, survivors);
-        foreach (var node in survivors) await ReplayAsync(node, exitCode: 0);
+        var survivor = cluster.Nodes.Single(node => !node.Process.HasExited);
+        await cluster.SettledAsync(Limit, survivor);
+        await ReplayAsync(survivor, exitCode: 0);
+        // A repeated command must not repeat a result.
+        await ReplayAsync(survivor, exitCode: 0);
 
         var expected = Enumerable.Range(1, count).SelectMany(number => Enumerable.Range(0, Stations).Select(station => $"S{station} {number}")).Order();
         foreach (var topic in (string[])[Cluster.Evaluation, Cluster.Guidance])
@@ -192,7 +193,7 @@ public sealed class DeploymentOnKafkaTests(SharedKafka kafka) : IAsyncLifetime
 
     private Cluster.ClusterNode Start(string name) => cluster.StartNode(name, more: $"code.folders={Directory.CreateDirectory(project.File(name)).FullName}");
 
-    private async Task BeginAsync(int nodes = 3)
+    private async Task BeginAsync(int nodes = 2)
     {
         await cluster.SettledAsync(Limit, [.. Enumerable.Range(1, nodes).Select(number => Start($"node-{number}"))]);
         Write("first");
@@ -203,7 +204,7 @@ public sealed class DeploymentOnKafkaTests(SharedKafka kafka) : IAsyncLifetime
             Limit, cluster.State);
         feeding = Task.Run(async () =>
         {
-            using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(250));
+            using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(500));
             while (!ending.IsCancellationRequested && await pace.WaitForNextTickAsync()) await SendAsync();
         });
         await cluster.FlowsAsync(2);

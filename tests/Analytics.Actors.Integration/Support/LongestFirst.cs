@@ -10,8 +10,9 @@ public sealed class LongestFirst : ITestCollectionOrderer
 {
     private static readonly string[] Long =
     [
-        ReplicatedKafkaTests.Name, RealKafkaTests.Name, nameof(BrokerCrashTests), nameof(BenchTests), nameof(UpgradeTests), nameof(CrashPointTests),
-        nameof(NetworkPartitionTests), nameof(DemoTests), nameof(RebalanceTests), nameof(SendAndResultsTests), nameof(DowntimeTests),
+        ReplicatedKafkaTests.Name, RealKafkaTests.Name, nameof(DeploymentOnKafkaTests), nameof(BrokerCrashTests), nameof(BenchTests), nameof(CrashPointTests),
+        nameof(UpgradeTests), nameof(OcppDemoTests), nameof(NetworkPartitionTests), nameof(DemoTests), nameof(RebalanceTests),
+        nameof(SendAndResultsTests), nameof(DowntimeTests),
     ];
 
     public IEnumerable<ITestCollection> OrderTestCollections(IEnumerable<ITestCollection> testCollections) => testCollections.OrderBy(Place);
