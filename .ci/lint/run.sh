@@ -38,6 +38,15 @@ source_files() { # Lists the files below the current folder, without build outpu
     -o -type f \( -name '*.py' -o -name '*.js' -o -name '*.mjs' -o -name '*.cjs' \) -printf '%P\n' | sort
 }
 
+run_on() { # run_on LINES COMMAND...: passes each line as an argument, and does nothing without lines
+  [ -z "$1" ] || xargs -d '\n' "${@:2}" <<<"$1"
+}
+
+in_folder() { # in_folder FOLDER: prints the paths of the input that are directly in the folder
+  local file
+  while read -r file; do [ "${file%/*}" != "$1" ] || echo "$file"; done
+}
+
 lint() ( # lint FOLDER EXEMPT_LIST
   cd "$1" || exit
   exempt=$(grep -v '^#' "$2" | sort)
@@ -48,17 +57,14 @@ lint() ( # lint FOLDER EXEMPT_LIST
       status=1
     fi
   done <<<"$exempt"
-  while read -r file; do
-    case $file in
-      *.py) flake8 --config "$here/flake8.ini" "$file" || status=1 ;;
-      *) "$tools/node_modules/.bin/eslint" --config "$tools/eslint.config.mjs" --max-warnings 0 "$file" || status=1 ;;
-    esac
-    case /$file in
-      */test_*.py) ;;
-      # Each file gets its own run, because mypy rejects two top-level modules with the same name.
-      *.py) mypy --config-file "$here/mypy.ini" --cache-dir "$work/mypy" --no-error-summary "$file" || status=1 ;;
-    esac
-  done < <(comm -23 <(source_files) <(echo "$exempt"))
+  files=$(comm -23 <(source_files) <(echo "$exempt"))
+  run_on "$(grep '[.]py$' <<<"$files")" flake8 --config "$here/flake8.ini" || status=1
+  run_on "$(grep -v '[.]py$' <<<"$files")" "$tools/node_modules/.bin/eslint" --config "$tools/eslint.config.mjs" --max-warnings 0 || status=1
+  typed=$(grep '[.]py$' <<<"$files" | grep -Ev '(^|/)test_[^/]*$' | sed 's|^|./|')
+  # Each folder gets its own run, because mypy rejects two top-level modules with the same name.
+  while read -r folder; do
+    run_on "$(in_folder "$folder" <<<"$typed")" mypy --config-file "$here/mypy.ini" --cache-dir "$work/mypy" --no-error-summary || status=1
+  done < <(run_on "$typed" dirname | sort -u)
   exit "$status"
 )
 
