@@ -3,7 +3,7 @@ using Analytics.Actors.Workshop.Bench.Vectorized;
 
 namespace Analytics.Actors.Tests;
 
-/// <summary>The Python interpreter for tests that need NumPy. test.sh installs NumPy.</summary>
+/// <summary>The Python interpreter for tests that need NumPy.</summary>
 internal static class NumPy
 {
     public static string? Python { get; } = Task.Run(() => NumPyInterpreter.FindAsync(CancellationToken.None)).GetAwaiter().GetResult();
