@@ -65,7 +65,6 @@ internal sealed class FailedCallRun(DeadLetterRequest request, ReplayShard shard
         // The id of a closed call is no mistake if it has selected open dependents.
         foreach (var closed in given.Where(stored => stored is { State: not DeadLetterState.Open, DeadLetter.Call: not null } && done.Count == 0))
             Refuse(closed.Id, DeadLetterService.DescribeClosed(closed));
-        foreach (var module in modulesWithResults) WarnOfDependents(pipeline.Modules[module]);
         return new DeadLetterReceipt([.. done], refused, hasMore) { Unlisted = unlisted, Warnings = [.. warnings] };
     }
 
@@ -156,7 +155,7 @@ internal sealed class FailedCallRun(DeadLetterRequest request, ReplayShard shard
             var module = pipeline.Modules[name];
             var outcomes = await runner.RunAsync(module, needed.ConvertAll(call => call.ToCall()), cancellation).ConfigureAwait(false);
             replayed.AddRange(needed.Zip(outcomes, (call, outcome) => call.Complete(Check(module, call, outcome))));
-            if (Array.Exists(outcomes, outcome => outcome.Kind == CallOutcomeKind.Result)) modulesWithResults.Add(module.Name);
+            if (Array.Exists(outcomes, outcome => outcome.Kind == CallOutcomeKind.Result) && modulesWithResults.Add(module.Name)) WarnOfDependents(module);
         }
 
         if (replayed.Count > 0) await shard.CommitAsync(new CallsReplayed(shard.Epoch, name, replayed, request.By), cancellation).ConfigureAwait(false);
