@@ -1,7 +1,6 @@
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Node.Texts;
 using static Analytics.Actors.Node.Hosting.Diagnostics.RecomputeAdvice;
 
 namespace Analytics.Actors.Node.Hosting.Diagnostics;
@@ -35,8 +34,7 @@ internal sealed record FailedCallTotals(string Module, IReadOnlyList<CallGroupRo
     {
         var (fromMs, toMs) = (FromMs, ToMs);
         var ending = Find(DeadLetter.CallSkipped) is null ? "failed" : "failed or had no input";
-        var text = $"{Calls} {(Calls == 1 ? "call" : "calls")} {ending}{(isFinal ? "" : " so far")}, "
-            + $"for the records from {UtcText.Of(fromMs)} to {UtcText.Of(toMs)}.";
+        var text = $"{Calls} {(Calls == 1 ? "call" : "calls")} {ending}{(isFinal ? "" : " so far")}, for the records from {Time(fromMs)} to {Time(toMs)}.";
         if (Find(DeadLetter.HandlerFailed) is not null)
             return $"{text} To restore the uploads, run: analytics dead-letters replay --reason {DeadLetter.HandlerFailed}";
         if (Affected(pipeline) is not [_, ..] affected)
