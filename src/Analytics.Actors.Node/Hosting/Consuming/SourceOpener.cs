@@ -301,10 +301,11 @@ internal sealed class SourceOpener : IAsyncDisposable
     private async Task<GroupOffsets> FetchGroupOffsetsAsync(Dictionary<TopicPartition, PartitionRow> rows)
     {
         Dictionary<TopicPartition, string> wanted = [];
-        var isGrown = GrowthTest(rows);
+        var firstCounts = FirstPartitionCounts(rows);
         foreach (var partition in unopened.Keys.Where(partition => !rows.ContainsKey(partition) || rows[partition].Next < 0))
         {
-            if (topics.GetValueOrDefault(partition.Topic)?.Start.Group is { } group && !isGrown(partition, "")) wanted.Add(partition, group);
+            if (topics.GetValueOrDefault(partition.Topic)?.Start.Group is not { } group) continue;
+            if (rows.ContainsKey(partition) || !IsGrown(partition, firstCounts, topicId: "")) wanted.Add(partition, group);
         }
 
         var groups = await GroupOffsets.FetchAsync(wanted, lookup).ConfigureAwait(false);
@@ -319,14 +320,13 @@ internal sealed class SourceOpener : IAsyncDisposable
         return groups;
     }
 
-    // The returned test takes a partition and its topic's id. It is true if the partition was added, or its topic was created, after the topic was first seen.
-    private Func<TopicPartition, string, bool> GrowthTest(Dictionary<TopicPartition, PartitionRow> rows)
-    {
-        var firstCounts = rows.Values.GroupBy(row => row.Partition.Topic).ToDictionary(topic => topic.Key, topic => topic.Min(row => row.PartitionCount));
-        return (partition, topicId) => !rows.ContainsKey(partition)
-            && (awaited.ContainsKey(partition.Topic) || starts.GetValueOrDefault(partition.Topic)?.Precedes(partition.Partition, topicId) == true
-                || partition.Partition >= firstCounts.GetValueOrDefault(partition.Topic, int.MaxValue));
-    }
+    private static Dictionary<string, int> FirstPartitionCounts(Dictionary<TopicPartition, PartitionRow> rows) =>
+        rows.Values.GroupBy(row => row.Partition.Topic).ToDictionary(topic => topic.Key, topic => topic.Min(row => row.PartitionCount));
+
+    // For a partition without a row: true if the partition was added, or its topic was created, after the topic was first seen.
+    private bool IsGrown(TopicPartition partition, Dictionary<string, int> firstCounts, string topicId) =>
+        awaited.ContainsKey(partition.Topic) || starts.GetValueOrDefault(partition.Topic)?.Precedes(partition.Partition, topicId) == true
+        || partition.Partition >= firstCounts.GetValueOrDefault(partition.Topic, int.MaxValue);
 
     private async Task PinStartsAsync(IEnumerable<PartitionRow> rows, IReadOnlyDictionary<string, int> partitions)
     {
@@ -350,7 +350,7 @@ internal sealed class SourceOpener : IAsyncDisposable
         var read = await shards.SelectManyAsync(shard => shard.Positions.Values).WaitAsync(stopping.Token).ConfigureAwait(false);
         var committed = stored.ToLookup(position => position.Position.Partition, position => position.Position);
         var uncommitted = read.ToLookup(position => position.Partition);
-        var isGrown = GrowthTest(rows);
+        var firstCounts = FirstPartitionCounts(rows);
         var facts = partitions.ToDictionary(partition => partition, partition => new IncarnationFacts
         {
             Row = rows.GetValueOrDefault(partition),
@@ -358,7 +358,7 @@ internal sealed class SourceOpener : IAsyncDisposable
             HasReaderWithoutPosition = SourceIncarnation.HasReaderWithoutPosition(rows.GetValueOrDefault(partition), committed[partition], settings),
             TopicId = ids[partition.Topic],
             IsEmbedded = embeddedId is not null,
-            IsGrown = isGrown(partition, ids[partition.Topic]),
+            IsGrown = !rows.ContainsKey(partition) && IsGrown(partition, firstCounts, ids[partition.Topic]),
             Start = topics[partition.Topic].Start,
         });
         // Query the logs after the positions, so that no position is beyond the end of an intact log.
