@@ -45,7 +45,7 @@ internal sealed class ShardProgress(
 
     public void Close(TopicPartition partition) => received.Remove(partition);
 
-    /// <summary>Takes any report of end offsets, for the merges. Returns the partitions of the report that the shard merges by time.</summary>
+    /// <summary>Records the reported end offsets for the merges. Returns the partitions of the report that the shard merges by time.</summary>
     public List<TopicPartition> UpdateReceived(LogEnds ends)
     {
         var merged = ends.Offsets.Keys

@@ -9,7 +9,7 @@ public sealed class ModuleLoadException(string message, Exception? inner = null)
 
     internal static ModuleLoadException InFiles(string rule, Exception? inner = null) => new($"files: {rule}", inner) { Fault = new(ModuleKey.Files, rule) };
 
-    /// <param name="rule">It starts with the path of the setting.</param>
+    /// <param name="rule">The violated rule, which starts with the path of the setting.</param>
     internal static ModuleLoadException InSettings(string rule, Exception? inner = null) => new(rule, inner) { Fault = new(ModuleKey.Settings, rule) };
 }
 

@@ -94,8 +94,8 @@ internal sealed class OwnedChangeLog : IDisposable
     }
 
     /// <summary>
-    /// Raises the last sequence number of each destination. Returns false if an entry does not exceed it, because the outbox table might reject that entry.
-    /// A failed commit leaves the numbers raised. That only sends its retry to the tables, which a failure does anyway.
+    /// Raises the last sequence number of each destination. Returns false if an entry does not exceed that number, because the outbox table might
+    /// reject the entry. A failed commit leaves the numbers raised. That only sends its retry to the tables, which a failure does anyway.
     /// </summary>
     public bool AdvanceSequences(IReadOnlyList<OutboxEntry> entries)
     {

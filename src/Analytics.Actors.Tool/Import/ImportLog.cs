@@ -21,7 +21,7 @@ internal sealed class ImportLog(ImportSource source)
     /// <summary>Converts a number that the file holds as text, as the default of an environment variable is.</summary>
     public static JsonNode? AsNumber(JsonNode? value) => long.TryParse(Text(value), CultureInfo.InvariantCulture, out var number) ? number : value?.DeepClone();
 
-    /// <summary>Returns true if a key is set to None. An unknown value also has no JSON.</summary>
+    /// <summary>Returns true if a key is set to None. An unknown value is also null, but it is not None.</summary>
     public bool IsNone(string key, JsonNode? value) => value is null && !IsUnknown(key);
 
     /// <summary>Returns true and records the outcome if a key is set to None.</summary>

@@ -18,7 +18,7 @@ internal sealed record TrialView(string Module, long Version, bool HasPrevious, 
     public IReadOnlyList<string> Dependents { get; init; } = [];
 }
 
-/// <summary>An automatic rollback that no deployment has followed.</summary>
+/// <summary>An automatic rollback since the last deployment.</summary>
 internal sealed record RollbackView(string Module, string Text);
 
 /// <summary>The deployed code on one node.</summary>

@@ -158,7 +158,7 @@ internal sealed class DeploymentWatch(AppliedDeployment applied, DeploymentView 
     });
 }
 
-/// <summary>The fields that the watch needs of the response to a deployment or rollback that was applied.</summary>
+/// <summary>The response to an applied deployment or rollback, with only the fields that the watch reads.</summary>
 /// <param name="Changed">The modules whose version has changed.</param>
 /// <param name="Loaded">The nodes that have loaded the code.</param>
 internal sealed record AppliedDeployment(long Version, long DeployedVersion, IReadOnlyList<string> Changed, IReadOnlyList<string> Loaded);
