@@ -603,7 +603,7 @@ internal sealed record ModuleConfiguration
     public bool RequiresAny { get; init; }
 
     /// <summary>Returns true if the input is complete although this number of <see cref="RequiredTopics"/> has no data.</summary>
-    public bool IsCompleteWithout(int missing) => missing == 0 || (RequiresAny && missing < RequiredTopics.Count);
+    public bool IsCompleteWithout(int missingCount) => missingCount == 0 || (RequiresAny && missingCount < RequiredTopics.Count);
 
     public required IReadOnlyList<string> RequiredTopics { get; init; }
     public IncompletePolicy OnIncomplete { get; init; } = IncompletePolicy.Call;

@@ -52,7 +52,7 @@ internal sealed partial class TimeColumn(bool? givenDayFirst)
         cell, found => $"{found.Groups["h"]}:{found.Groups["m"]}{(found.Groups["s"].Success ? $":{found.Groups["s"]}" : "")}");
 
     /// <summary>Returns the time of day in a cell, with colons, or null.</summary>
-    public static string? ClockOf(string cell) => WithColons(cell) is var clock && TimeParts.IsTimeOfDay(clock) ? clock : null;
+    public static string? TimeOfDayOf(string cell) => WithColons(cell) is var clock && TimeParts.IsTimeOfDay(clock) ? clock : null;
 
     /// <summary>Returns the year of a time before 1970, unless calendars and clocks begin in that year. Returns null for any other cell.</summary>
     public static int? ImplausibleYear(string cell) => Parse(cell, true, out var time) || Parse(cell, false, out time) ? ImplausibleYear(time) : null;

@@ -37,7 +37,7 @@ internal static class FleetColumns
     {
         List<(int, int)> pairs = [];
         var all = Enumerable.Range(0, names.Count).ToList();
-        var clocks = all.FindAll(index => valuesOf(index) is [_, ..] values && values.TrueForAll(cell => TimeColumn.ClockOf(cell) is not null));
+        var clocks = all.FindAll(index => valuesOf(index) is [_, ..] values && values.TrueForAll(cell => TimeColumn.TimeOfDayOf(cell) is not null));
         Rename(names, TimeAliases);
         foreach (var (name, words) in Bounds)
         {

@@ -119,7 +119,7 @@ internal sealed partial class FleetTableFile
         foreach (var (line, cells, _) in CellsOf([clock]))
         {
             var hasOnlyDate = TimeParts.Read(cells[date], out var offsetMs) is { } day && (day.Ms + offsetMs) % Milliseconds.DayMs == 0;
-            cells[date] = hasOnlyDate && TimeParts.OnDate(cells[date], TimeColumn.ClockOf(cells[clock])!) is { } time
+            cells[date] = hasOnlyDate && TimeParts.OnDate(cells[date], TimeColumn.TimeOfDayOf(cells[clock])!) is { } time
                 && TimeParts.Format(time) is { } text ? text
                 : throw new BadArgumentsException(Invariant(
                     $"{name}:{line}: The time of day {cells[clock]} needs a date without a time in \"{names[date]}\", such as 2026-11-12."));

@@ -186,7 +186,7 @@ internal sealed class StatusLayout
             var others = sample.Columns.FindAll(column => column != best && !column.Has(Hint.Stop | Hint.Duration));
             // Without a fitting name, 08.15 is a number.
             var clock = others.Find(column => column.Mostly(TimeParts.IsTimeOfDay))
-                ?? others.Find(column => column.Has(Hint.Time) && column.Mostly(cell => TimeColumn.ClockOf(cell) is not null));
+                ?? others.Find(column => column.Has(Hint.Time) && column.Mostly(cell => TimeColumn.TimeOfDayOf(cell) is not null));
             if (clock is not null) return [best, clock];
             Doubts.Add($"{best.Label} has only dates, so each status begins at midnight. For a time of day, pass --time DATE+TIME.");
         }
