@@ -5,7 +5,7 @@
 gate_filter=$(printf 'Suite!=%s&' "${suites[@]}")'Suite!=performance'
 
 unit_tests() { run_tests "$part unit" Analytics.Actors.Tests "$@"; }
-# The tests of one collection run one at a time, and mostly wait. They get their own process beside the other unit tests.
+# The tests of the collection IsolatedTests run one at a time, and mostly wait. They get their own process beside the other unit tests.
 isolated_tests() { run_tests "$part isolated" Analytics.Actors.Tests "$1&Collection=alone"; }
 parallel_tests() { unit_tests "$1&Collection!=alone"; }
 integration_tests() { run_tests "$part integration" Analytics.Actors.Integration "$@"; }

@@ -13,7 +13,9 @@ public partial class SuiteTests
     {
         var function = Tests.GetName().Name!.EndsWith(".Integration", StringComparison.Ordinal) ? "integration_tests" : "unit_tests";
         var parts = Read("tests/runner/parts.sh");
-        parts.ShouldContain($"{function} \"$gate_filter\"\n");
+        // The gate divides the unit tests between two processes.
+        foreach (var step in function == "unit_tests" ? ["parallel_tests", "isolated_tests"] : new[] { function })
+            parts.ShouldContain($"{step} \"$gate_filter\"\n");
         var suites = SuitesOfFull().Append("performance").Where(suite => Regex.IsMatch(parts, $@"{function} Suite={suite}\b")).ToList();
 
         var tests = TestTraits().ToList();
@@ -26,7 +28,7 @@ public partial class SuiteTests
     [Fact]
     public void Every_trait_is_one_that_selects_tests() => TestTraits()
         .SelectMany(test => test.Traits.Where(trait => trait.Key != "Suite").SelectMany(trait => trait.Select(value => $"{trait.Key}={value}")))
-        .Distinct().ShouldBeSubsetOf(["Tier=Component", "Tier=Gate", "Size=Scaled"]);
+        .Distinct().ShouldBeSubsetOf(["Tier=Component", "Tier=Gate", "Size=Scaled", "Collection=alone"]);
 
     [Fact]
     public void The_nightly_workflow_runs_every_suite_of_the_full_run() =>

@@ -54,7 +54,7 @@ public sealed class AllocationTests(ITestOutputHelper output)
     }
 }
 
-/// <summary>The collection of tests that other tests in the process would disturb. These tests run last, one at a time.</summary>
+/// <summary>The collection of tests that other tests in the process would disturb. These tests run one at a time.</summary>
 /// <remarks>test.sh runs the tests with this <see cref="Trait"/> in a process of their own, so that the others need not wait for them.</remarks>
 [CollectionDefinition(Name, DisableParallelization = true)]
 public sealed class IsolatedTests
