@@ -13,6 +13,13 @@ internal sealed class MissingPackageException(string package) : Exception($"need
 /// </summary>
 public sealed class SkippingFramework(IMessageSink diagnostics) : XunitTestFramework(diagnostics)
 {
+    internal static IMessageSinkMessage SkipIfPackageIsMissing(IMessageSinkMessage message)
+    {
+        if (message is not ITestFailed failed) return message;
+        var index = Array.IndexOf(failed.ExceptionTypes, typeof(MissingPackageException).FullName);
+        return index < 0 ? failed : new TestSkipped(failed.Test, failed.Messages[index]);
+    }
+
     protected override ITestFrameworkExecutor CreateExecutor(AssemblyName assemblyName) =>
         new Executor(assemblyName, SourceInformationProvider, DiagnosticMessageSink);
 
@@ -26,11 +33,6 @@ public sealed class SkippingFramework(IMessageSink diagnostics) : XunitTestFrame
 
     private sealed class Sink(IMessageSink inner) : LongLivedMarshalByRefObject, IMessageSink
     {
-        public bool OnMessage(IMessageSinkMessage message)
-        {
-            if (message is not ITestFailed failed) return inner.OnMessage(message);
-            var index = Array.IndexOf(failed.ExceptionTypes, typeof(MissingPackageException).FullName);
-            return inner.OnMessage(index < 0 ? failed : new TestSkipped(failed.Test, failed.Messages[index]));
-        }
+        public bool OnMessage(IMessageSinkMessage message) => inner.OnMessage(SkipIfPackageIsMissing(message));
     }
 }
