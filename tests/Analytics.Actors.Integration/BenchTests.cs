@@ -22,10 +22,6 @@ public class BenchTests
     [InlineData("latency", "keyed, p50; keyed, p99; keyed, p99.9; keyed, load; keyed, maximum; keyed, processor; "
         + "not keyed, p50; not keyed, p99; not keyed, p99.9; not keyed, load; not keyed, maximum; not keyed, processor", "--records",
         "1000", "--stations", "50", "--seconds", "1")]
-    [InlineData("vectorized", "nothing, single calls; nothing, vectorized; model, plain Python; model, single calls; model, vectorized; "
-        + "model, vectorized, overhead; nothing, single calls, node CPU; nothing, single calls, Python CPU; nothing, vectorized, node CPU; "
-        + "nothing, vectorized, Python CPU; model, single calls, node CPU; model, single calls, Python CPU; model, vectorized, node CPU; "
-        + "model, vectorized, Python CPU", "--stations", "50")]
     [InlineData("restart", "100 stations, first record; 100 stations, all shards; 100 stations, slowest takeover", "--stations", "100")]
     [InlineData("outage", "first success after a reload; first success after the service returns; memory before the outage; memory after two thirds; "
         + "memory at the end; checkpoint bytes, first third; checkpoint bytes, last third; CPU time of the node and its workers, last third; "
@@ -50,6 +46,13 @@ public class BenchTests
             figure.GetProperty("value").GetDouble().ShouldBeGreaterThan(0, figure.GetRawText());
         Left(folder).ShouldBeEmpty();
     }
+
+    [NumPyFact]
+    public Task The_vectorized_scenario_reports_every_variant() => A_scenario_counts_every_record_once_and_removes_its_temporary_files(
+        "vectorized", "nothing, single calls; nothing, vectorized; model, plain Python; model, single calls; model, vectorized; "
+        + "model, vectorized, overhead; nothing, single calls, node CPU; nothing, single calls, Python CPU; nothing, vectorized, node CPU; "
+        + "nothing, vectorized, Python CPU; model, single calls, node CPU; model, single calls, Python CPU; model, vectorized, node CPU; "
+        + "model, vectorized, Python CPU", "--stations", "50");
 
     [Fact]
     public async Task Ctrl_C_stops_the_benchmark_and_all_its_child_processes()
