@@ -159,7 +159,7 @@ def main(results: Path, total_seconds: int, not_run: str) -> int:
 
     skipped = sum(map(len, summary.skipped_by_reason.values()))
     print(f"{summary.passed} passed, {len(summary.failed)} failed, {skipped} skipped")
-    return 0 if summary.passed and not summary.failed else 1
+    return 0 if (summary.passed or skipped) and not summary.failed else 1
 
 
 if __name__ == "__main__":

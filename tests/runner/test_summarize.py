@@ -37,6 +37,14 @@ class SummaryTests(unittest.TestCase):
             self.assertIn(f"Skipped ({reason}):\n  {name}\n", run.stdout)
         self.assertTrue(run.stdout.endswith("3 passed, 0 failed, 3 skipped\n"), run.stdout)
 
+    def test_a_suite_that_is_skipped_as_a_whole_does_not_fail(self):
+        with tempfile.TemporaryDirectory() as folder:
+            results = Path(folder, "results")
+            results.mkdir()
+            write_step(results, "manual", "skipped  manual: needs the Debian packages: python3-venv\n")
+            run = subprocess.run([sys.executable, "-B", SCRIPT, results, "3", "nothing"], env={}, capture_output=True, text=True)
+        self.assertEqual((0, "0 passed, 0 failed, 1 skipped"), (run.returncode, run.stdout.splitlines()[-1]))
+
     def test_listed_reasons_are_accepted(self):
         self.assertEqual(0, summarize(SKIPS).returncode)
 
