@@ -31,7 +31,7 @@ find_missing() { # find_missing PACKAGE...: sets the array "missing"
   for package in $(printf '%s\n' "$@" | sort -u); do have_package "$package" || missing+=("$package"); done
 }
 
-offer_packages() { # offer_packages PACKAGE...: installs the missing ones, unless ANALYTICS_TEST_INSTALL or the user says no
+offer_packages() { # offer_packages PACKAGE...: installs the missing ones, unless ANALYTICS_TEST_INSTALL is "no" or the user declines
   local answer missing package services=()
   [ "${ANALYTICS_TEST_INSTALL-}" != no ] || return 0
   find_missing "$@"
@@ -42,7 +42,8 @@ offer_packages() { # offer_packages PACKAGE...: installs the missing ones, unles
   done
   [ "${#services[@]}" -eq 0 ] || echo "On a machine with systemd, Debian also starts these as services: ${services[*]}" >&2
   if [ -t 0 ]; then
-    read -r -p "Install them with apt-get? Otherwise, the tests that need them are skipped. [y/N] " answer || true
+    # The question goes to the terminal, also if the output is redirected.
+    read -r -p "Install ${missing[*]} with apt-get? Otherwise, the tests that need them are skipped. [y/N] " answer 2>&0 || true
     [[ ${answer,,} =~ ^(y|yes)$ ]] || return 0
   fi
   (install_packages "${missing[@]}") || echo "The tests that need these packages will be skipped." >&2

@@ -38,7 +38,7 @@ class PackageTests(unittest.TestCase):
             (self.path / name).chmod(0o755)
 
     def run_script(self, *command, typed=None):
-        """Returns the output and the calls of apt-get. With `typed`, the script's input is a terminal."""
+        """Returns the output and the calls of apt-get. With `typed`, the script's input is a terminal, whose text is then in `self.screen`."""
         keyboard, terminal = pty.openpty()
         self.addCleanup(os.close, keyboard)
         self.addCleanup(os.close, terminal)
@@ -46,6 +46,10 @@ class PackageTests(unittest.TestCase):
         run = subprocess.run(
             command, cwd=self.clone, env={"PATH": str(self.path)}, stdin=subprocess.DEVNULL if typed is None else terminal,
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=120)
+        os.write(terminal, b"$")
+        self.screen = ""
+        while not self.screen.endswith("$"):
+            self.screen += os.read(keyboard, 4096).decode()
         calls = self.clone / "apt-calls"
         return run.stdout, calls.read_text().splitlines() if calls.exists() else []
 
@@ -63,7 +67,8 @@ class PackageTests(unittest.TestCase):
         for typed, count in (("n\n", 0), ("\n", 0), ("\x04", 0), ("Y\n", 1)):
             with self.subTest(typed):
                 output, calls = self.run_script("./test.sh", typed=typed)
-                self.assertRegex(output, r"(?s)not installed: chromium.*\[y/N\].*the build has started")
+                self.assertRegex(output, "(?s)not installed: chromium.*the build has started")
+                self.assertRegex(self.screen, r"Install chromium.*\[y/N\]")
                 self.assertEqual(count, len(calls))
 
     def test_no_install_and_quick_neither_ask_nor_install(self):
@@ -71,6 +76,7 @@ class PackageTests(unittest.TestCase):
             with self.subTest(options):
                 output, calls = self.run_script("./test.sh", *options, typed="y\n")
                 self.assertIn("the build has started", output)
+                self.assertNotIn("[y/N]", self.screen)
                 self.assertEqual([], calls)
 
     def test_a_failed_installation_does_not_end_the_run(self):
