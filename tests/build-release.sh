@@ -21,7 +21,10 @@ case $* in
   *) help_or_refuse "$@" ;;
 esac
 require_dotnet
-[ "${1-}" != --all ] || offer_packages librdkafka1
+if [ "${1-}" = --all ]; then
+  offer_packages librdkafka1
+  have_package librdkafka1 || fail_missing "the Debian package librdkafka1, without which the first release does not start."
+fi
 
 # A second call waits for a build that is in progress.
 mkdir -p "$root/.run/releases"
