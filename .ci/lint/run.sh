@@ -9,7 +9,8 @@ usage() {
   cat <<'END'
 Run flake8 on Python files, mypy on Python files other than tests, and ESLint on JavaScript files. Files in .ci/lint/exempt.txt are left out.
 
-The script offers to install flake8, mypy, nodejs and npm with apt-get, and is skipped without them. It installs ESLint with npm into .run/lint.
+The script offers to install flake8, mypy, nodejs and npm with apt-get. If one is missing, the script skips the linters.
+It installs ESLint with npm into .run/lint.
 Exit codes: 0 no findings, 1 findings, 2 bad arguments or a failed installation of ESLint.
 END
 }
