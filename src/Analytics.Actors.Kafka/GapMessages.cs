@@ -18,8 +18,8 @@ internal static class GapMessages
 
     /// <summary>Explains why a topic keyed by station is not read when its partition count differs from the shard count.</summary>
     public static string PartitionMismatch(string topic, int shards, int partitions) =>
-        $"Topic {topic} has {partitions} partitions, but a topic keyed by station must have one partition per shard ({shards}). " + (partitions < shards
+        $"Topic {topic} has {partitions} partitions, but a topic keyed by station must have one partition per shard ({shards}). "
+        + "No record of the topic is consumed until the numbers match. " + (partitions < shards
             ? $"Add partitions until the topic has {shards}."
-            : $"Records in additional partitions are not consumed. Raise the number of shards to {partitions}, or re-create the topic with {shards} "
-                + "partitions, which deletes its unread records.");
+            : $"Raise the number of shards to {partitions}, or re-create the topic with {shards} partitions, which deletes its unread records.");
 }
