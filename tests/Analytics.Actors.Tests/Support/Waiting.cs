@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Analytics.Actors.Tests;
 
 /// <summary>Waits for something that is expected to happen.</summary>
@@ -8,19 +6,19 @@ internal static class Waiting
     /// <summary>The timeout of every operation that should succeed. Only a test that hangs reaches it, however busy the machine is.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(3);
 
-    private static readonly TimeSpan LeastPause = TimeSpan.FromMilliseconds(10), LongestPause = TimeSpan.FromMilliseconds(250);
+    private const int LeastPauseMs = 10, LongestPauseMs = 250;
 
     /// <summary>Polls a condition that has no event to wait for.</summary>
     /// <param name="describe">Returns the expectation and the current state, for the failure message.</param>
     public static async Task UntilAsync(Func<Task<bool>> condition, Func<Task<string>> describe, TimeSpan? limit = null)
     {
         var timeout = limit ?? Timeout;
-        var waited = Stopwatch.StartNew();
-        while (!await condition())
+        using var deadline = new CancellationTokenSource(timeout);
+        for (var pauseMs = LeastPauseMs; !await condition(); pauseMs = Math.Min(pauseMs + (pauseMs / 5), LongestPauseMs))
         {
-            if (waited.Elapsed > timeout) throw new ConditionNotMetException($"Not within {timeout.TotalSeconds} s: {await describe()}");
+            if (deadline.IsCancellationRequested) throw new ConditionNotMetException($"Not within {timeout.TotalSeconds} s: {await describe()}");
             // A poll can cost an HTTP request or a Kafka client. The pause grows with the waiting time, so that polling does not slow down the nodes.
-            await Task.Delay(TimeSpan.FromTicks(Math.Clamp(waited.Elapsed.Ticks / 5, LeastPause.Ticks, LongestPause.Ticks)));
+            await Task.Delay(pauseMs);
         }
     }
 
