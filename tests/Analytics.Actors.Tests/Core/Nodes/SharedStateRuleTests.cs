@@ -25,7 +25,7 @@ public class SharedStateRuleTests
         "ExecutionPlans.bySource", "ExecutionPlans.byTopic", "ExecutionPlans.inOrder", "ExecutionPlans.readers", "FieldLocator.SlotCount",
         "FieldNameCache.wanted", "Node.Children", "Node.Names", "Node.name", "Node.slot", "OcppPresets.Defaults", "ReadFields.names",
         "SampleLayout.aggregations", "SampleLayout.columns", "SkippedRecords.all", "ValueSchema.Element", "ValueSchema.Kind", "ValueSchema.fields",
-        "TopicGroups.bySource", "TopicGroups.groups", "TopicGroups.ordered", "TopicGroups.ranks",
+        "TopicGroups.bySource", "TopicGroups.groups", "TopicGroups.ordered", "TopicGroups.ranks", "ExecutionPlans.byModule",
         "ChargerTable.byId", "ChargerTable.successors", "Exclusions.periods",
     ];
 
