@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Analytics.Actors.Integration.Support;
+using Analytics.Actors.Tests;
 
 namespace Analytics.Actors.Integration;
 
