@@ -29,7 +29,7 @@ step() { # step ID TITLE COMMAND...: a step that has already run only returns it
 
 has_packages() { # has_packages PACKAGE...: records the current tier or suite as skipped, and fails, if a package is missing
   local notice
-  notice=$(can_check "$part" "$@") && return
+  notice=$(can_check "${part:?}" "$@") && return
   step "$part" "$part" echo "$notice"
   return 1
 }
