@@ -52,11 +52,15 @@ require_dotnet
 # shellcheck source=tests/runner/install.sh
 . tests/runner/install.sh
 install_for "${parts[@]}"
-# Many tests start Python. A version manager's wrapper script makes each start five times slower, so the real interpreter goes first.
-[ "$(head -c 2 "$(command -v python3)")" != '#!' ] || PATH=$(dirname "$(python3 -c 'import sys; print(sys.executable)')"):$PATH
 
 # shellcheck source=tests/runner/steps.sh
 . tests/runner/steps.sh
+# The tests start thousands of Python workers. Cached bytecode shortens each start, and a version manager's wrapper script would make it five times
+# slower. Such a script is therefore replaced with the system's interpreter, for which Debian installs NumPy.
+unset PYTHONDONTWRITEBYTECODE
+if [ "$(head -c 2 "$(command -v python3)")" = '#!' ] && [ -x /usr/bin/python3 ]; then
+  mkdir "$work/bin" && ln -s /usr/bin/python3 "$work/bin" && PATH=$work/bin:$PATH
+fi
 # shellcheck source=tests/runner/parts.sh
 . tests/runner/parts.sh
 
