@@ -7,7 +7,8 @@ gate_filter=$(printf 'Suite!=%s&' "${suites[@]}")'Suite!=performance'
 unit_tests() { run_tests "$part unit" Analytics.Actors.Tests "$@"; }
 # The tests of the collection IsolatedTests run one at a time, and mostly wait. They get their own process beside the other unit tests.
 isolated_tests() { run_tests "$part isolated" Analytics.Actors.Tests "$1&Collection=alone"; }
-parallel_tests() { unit_tests "$1&Collection!=alone"; }
+# Each garbage collection stops all tests that share the process, so they get a large gen0 budget. The runtime reads it only from the environment.
+parallel_tests() { DOTNET_GCgen0size=0x8000000 unit_tests "$1&Collection!=alone"; }
 integration_tests() { run_tests "$part integration" Analytics.Actors.Integration "$@"; }
 
 # The analyzers take half of the build time, so only the gate runs them.
@@ -40,7 +41,7 @@ build_programs() {
 python_tests() { nice -n 19 python3 -B -m unittest discover -v "$1"; }
 
 # The simulator has no timeouts, so it uses the CPU time that other steps leave idle.
-simulate() { nice -n 19 dotnet tests/Analytics.Actors.Simulation/bin/Release/net10.0/Analytics.Actors.Simulation.dll "$@"; }
+simulate() { DOTNET_GCgen0size=0x4000000 nice -n 19 dotnet tests/Analytics.Actors.Simulation/bin/Release/net10.0/Analytics.Actors.Simulation.dll "$@"; }
 
 static_checks() {
   step deploy "deployment files and shell scripts" tests/packaging/check-deployment.sh
