@@ -1,11 +1,13 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.Loader;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Tests.Workshop.Bench;
 
 namespace Analytics.Actors.Tests.Node.Hosting.Deployments;
 
 /// <summary>Tests that a node forgets replaced pipelines and code.</summary>
 [Trait("Tier", "Gate")]
+[Collection(IsolatedTests.Name), Trait(IsolatedTests.Trait, IsolatedTests.Name)]
 public sealed class DeploymentMemoryTests : IAsyncLifetime
 {
     private readonly DeploymentCluster cluster = new();
