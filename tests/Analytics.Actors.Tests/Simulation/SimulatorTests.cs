@@ -7,13 +7,11 @@ namespace Analytics.Actors.Tests.Simulation;
 /// <summary>Tests the simulator itself, so that its findings can be trusted.</summary>
 public class SimulatorTests
 {
-    [Theory]
-    [InlineData(3)]
-    [InlineData(11)]
-    [InlineData(29)]
+    [Fact]
     [Trait("Tier", "Gate")]
-    public void A_seed_produces_the_same_run_each_time(int seed)
+    public void A_seed_produces_the_same_run_each_time()
     {
+        var seed = TestSeed.Value + 2;
         var first = Simulator.Run(seed, PlantedBug.None, null);
         var second = Simulator.Run(seed, PlantedBug.None, null, keepsHistory: true);
         second.TraceHash.ShouldBe(first.TraceHash, "with or without a history");

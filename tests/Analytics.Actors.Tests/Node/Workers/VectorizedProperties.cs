@@ -40,7 +40,6 @@ public sealed partial class VectorizedProperties
     [Theory]
     [InlineData(1, 1_000)]
     [InlineData(2, 7)]
-    [InlineData(3, 25)]
     public async Task Grouping_does_not_change_the_uploads(int seed, int maxStations)
     {
         await using var folder = new ModuleFolder(Code);

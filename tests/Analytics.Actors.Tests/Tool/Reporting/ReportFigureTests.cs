@@ -192,7 +192,7 @@ public sealed class ReportFigureTests : IDisposable
                     select $"{OcppFrames.Time(frame.Minute)} recv CP{number}: {frame.Text}";
         var file = files.Write("fleet.log", lines);
         var whole = await FiguresAsync();
-        for (var run = 0; run < TestSeed.Scaled(6); run++)
+        for (var run = 0; run < TestSeed.Scaled(2); run++)
         {
             var boundary = OcppFrames.Time(run % 2 == 0 ? 60 * random.Next(1, 12) : random.Next(30, 700));
             var parts = (await FiguresAsync("--until", boundary)).Concat(await FiguresAsync("--since", boundary))

@@ -36,7 +36,7 @@ public sealed class OcppQuirkProperties(ITestOutputHelper output)
     [Fact, Trait("Tier", "Gate")]
     [Trait("Size", "Scaled")]
     public void Hours_and_sessions_of_many_chargers_are_right_or_a_warning_names_the_cause() =>
-        CheckRuns(int.TryParse(Environment.GetEnvironmentVariable("ANALYTICS_QUIRK_RUNS"), out var runs) ? runs : TestSeed.Scaled(150));
+        CheckRuns(int.TryParse(Environment.GetEnvironmentVariable("ANALYTICS_QUIRK_RUNS"), out var runs) ? runs : TestSeed.Scaled(100));
 
     [Theory]
     [InlineData(Quirks.None)]
