@@ -26,12 +26,14 @@ public class SimulatorTests
         OutageSimulator.Run(400_859, PlantedBug.None, null, keepsHistory: false).Findings.ShouldBeEmpty();
 
     [Fact]
+    [Trait("Tier", "Gate")]
     public void A_pause_of_reading_splits_no_batch_of_another_module() =>
         OutageSimulator.Run(701_357, PlantedBug.None, null, keepsHistory: false).Findings.ShouldBeEmpty();
 
     [Theory]
     [InlineData(400_878)]
     [InlineData(601_332)]
+    [Trait("Tier", "Gate")]
     public void An_outage_is_transparent_if_it_begins_while_another_node_has_suspended_a_dependency(int seed) =>
         OutageSimulator.Run(seed, PlantedBug.None, null, keepsHistory: false).Findings.ShouldBeEmpty();
 
