@@ -21,7 +21,8 @@ jobs:
       matrix:
         part: >-
           ${{ fromJSON((github.event_name == 'schedule' || github.event_name == 'workflow_dispatch')
-          && '["--ci", "--suite faults", "--suite properties", "--suite manual", "--suite packaging", "--suite benchmarks"]'
+          && '["--ci", "--suite scenarios", "--suite faults", "--suite properties",
+          "--suite manual", "--suite packaging", "--suite benchmarks"]'
           || '["--ci"]') }}
     # The scripts install Debian packages. The tests of systemd, full disks and network partitions need root and namespaces.
     container:

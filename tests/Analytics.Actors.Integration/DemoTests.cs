@@ -15,7 +15,7 @@ public class DemoTests
     private static readonly TimeSpan EndLimit = TimeSpan.FromSeconds(180);
 
     [Fact]
-    [Trait(Tier.Trait, Tier.Gate)]
+    [Trait(Suite.Trait, Suite.Scenarios)]
     public async Task A_dropped_and_a_duplicated_record_are_reported_and_fail_the_run()
     {
         using var folder = new TestFolder();

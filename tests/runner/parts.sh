@@ -4,11 +4,11 @@
 # A test with the trait "Suite" is in that suite. Every other test is in the gate, and its trait "Tier" may keep it out of the shorter tiers.
 gate_filter=$(printf 'Suite!=%s&' "${suites[@]}")'Suite!=performance'
 
-unit_tests() { run_tests "$part unit" Analytics.Actors.Tests "$@"; }
+# Each garbage collection stops all tests that share the process, so they get a large gen0 budget. The runtime reads it only from the environment.
+unit_tests() { DOTNET_GCgen0size=${DOTNET_GCgen0size-0x8000000} run_tests "$part unit" Analytics.Actors.Tests "$@"; }
 # The tests of the collection IsolatedTests run one at a time, and mostly wait. They get their own process beside the other unit tests.
 isolated_tests() { run_tests "$part isolated" Analytics.Actors.Tests "$1&Collection=alone"; }
-# Each garbage collection stops all tests that share the process, so they get a large gen0 budget. The runtime reads it only from the environment.
-parallel_tests() { DOTNET_GCgen0size=0x8000000 unit_tests "$1&Collection!=alone"; }
+parallel_tests() { unit_tests "$1&Collection!=alone"; }
 integration_tests() { run_tests "$part integration" Analytics.Actors.Integration "$@"; }
 
 # The analyzers take half of the build time, so only the gate runs them.
@@ -92,6 +92,14 @@ run_gate() {
   return 0
 }
 
+run_scenarios() {
+  install_kafka --current
+  build && publish || return
+  unit_tests Suite=scenarios
+  integration_tests Suite=scenarios
+  return 0
+}
+
 run_faults() {
   # This suite also needs the oldest supported Kafka.
   install_kafka
@@ -155,7 +163,7 @@ run_performance() {
   build || return
   build_programs
   # These are the runtime's defaults.
-  export DOTNET_TC_CallCountThreshold=1e DOTNET_EnableWriteXorExecute=1
+  export DOTNET_TC_CallCountThreshold=1e DOTNET_EnableWriteXorExecute=1 DOTNET_GCgen0size=0
   unit_tests Suite=performance xUnit.ParallelizeTestCollections=false
   integration_tests Suite=performance xUnit.ParallelizeTestCollections=false
   return 0

@@ -160,6 +160,7 @@ public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer dat
     }
 
     [RealKafkaFact]
+    [Trait(Suite.Trait, Suite.Scenarios)]
     public async Task A_rejected_upload_is_divided_without_repeats_and_an_expired_transactional_id_costs_nothing()
     {
         using var admin = new KafkaAdmin(kafka.Server.Bootstrap);

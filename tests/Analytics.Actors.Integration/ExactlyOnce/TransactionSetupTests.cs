@@ -76,6 +76,7 @@ public sealed class TransactionSetupTests(SharedKafka kafka)
     }
 
     [RealKafkaFact]
+    [Trait(Suite.Trait, Suite.Scenarios)]
     public async Task Our_own_readers_skip_aborted_records_and_reach_the_end_behind_the_last_marker()
     {
         const string Pipeline = """

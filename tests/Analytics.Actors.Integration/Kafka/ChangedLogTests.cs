@@ -86,6 +86,7 @@ public sealed class ChangedLogTests(SharedKafka kafka)
     }
 
     [RealKafkaFact]
+    [Trait(Suite.Trait, Suite.Scenarios)]
     public async Task A_missing_topic_is_reported_and_is_read_from_its_first_record_once_it_exists()
     {
         using var admin = new KafkaAdmin(kafka.Server.Bootstrap);

@@ -76,6 +76,7 @@ public sealed class DeploymentOnKafkaTests(SharedKafka kafka) : IClassFixture<Sh
     }
 
     [RealKafkaFact]
+    [Trait(Suite.Trait, Suite.Scenarios)]
     public async Task Rehearsals_change_no_upload_and_no_state_and_leave_no_worker_behind()
     {
         await BeginAsync();
@@ -108,6 +109,7 @@ public sealed class DeploymentOnKafkaTests(SharedKafka kafka) : IClassFixture<Sh
     }
 
     [RealKafkaFact]
+    [Trait(Suite.Trait, Suite.Scenarios)]
     public async Task Nodes_that_die_during_a_deployment_or_are_down_get_the_code_later_and_resharding_keeps_it()
     {
         await BeginAsync(nodes: 3);
@@ -133,6 +135,7 @@ public sealed class DeploymentOnKafkaTests(SharedKafka kafka) : IClassFixture<Sh
     }
 
     [RealKafkaFact]
+    [Trait(Suite.Trait, Suite.Scenarios)]
     public async Task CSharp_code_that_ends_the_process_is_rolled_back_by_the_restarted_node()
     {
         await BeginAsync(nodes: 1);
@@ -149,6 +152,7 @@ public sealed class DeploymentOnKafkaTests(SharedKafka kafka) : IClassFixture<Sh
     }
 
     [RealKafkaFact]
+    [Trait(Suite.Trait, Suite.Scenarios)]
     public async Task A_version_that_fails_for_a_fifth_of_the_stations_is_fixed_and_replayed_across_a_crash()
     {
         // The failures would otherwise cause an automatic rollback.

@@ -24,6 +24,7 @@ public sealed class HistoryOnKafkaTests(SharedKafka kafka)
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(90);
 
     [RealKafkaFact]
+    [Trait(Suite.Trait, Suite.Scenarios)]
     public async Task Processing_continues_without_the_read_ACL_and_the_history_catches_up_when_it_is_granted()
     {
         using var admin = new KafkaAdmin(kafka.Server.Bootstrap);

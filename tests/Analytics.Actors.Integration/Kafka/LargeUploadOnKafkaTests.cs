@@ -30,6 +30,7 @@ public sealed class LargeUploadOnKafkaTests(SharedKafka kafka)
     public Task A_node_divides_an_upload_and_replays_a_payload() => RunAsync("handler-failed");
 
     [RealKafkaFact]
+    [Trait(Suite.Trait, Suite.Scenarios)]
     public Task A_compressing_node_does_the_same_with_exactly_once_output() =>
         RunAsync("payload-refused", "kafka.exactlyOnce=true", "kafka.producer.compression.type=lz4");
 

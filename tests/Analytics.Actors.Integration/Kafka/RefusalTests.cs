@@ -85,6 +85,7 @@ public sealed class RefusalTests(SharedKafka kafka)
     }
 
     [RealKafkaFact]
+    [Trait(Suite.Trait, Suite.Scenarios)]
     public async Task A_module_whose_topic_cannot_be_created_is_rejected_and_a_deleted_topic_blocks_only_its_own_results()
     {
         const string Extra = "MODULE-OUTPUT-EXTRA";
@@ -140,6 +141,7 @@ public sealed class RefusalTests(SharedKafka kafka)
     }
 
     [RealKafkaFact]
+    [Trait(Suite.Trait, Suite.Scenarios)]
     public async Task A_first_start_holds_back_only_the_results_whose_topic_may_not_be_created()
     {
         using var admin = new KafkaAdmin(kafka.Server.Bootstrap);

@@ -31,6 +31,7 @@ public sealed class SwitchOverTests(SharedKafka kafka)
     }
 
     [RealKafkaFact]
+    [Trait(Suite.Trait, Suite.Scenarios)]
     public async Task Without_a_commit_inside_the_log_auto_offset_reset_earliest_reads_all_records()
     {
         await using var cluster = await StartAsync("earliest");
@@ -43,6 +44,7 @@ public sealed class SwitchOverTests(SharedKafka kafka)
     }
 
     [RealKafkaFact]
+    [Trait(Suite.Trait, Suite.Scenarios)]
     public async Task An_offset_inside_an_open_transaction_is_not_beyond_the_end()
     {
         await using var cluster = await StartAsync("earliest");
@@ -61,6 +63,7 @@ public sealed class SwitchOverTests(SharedKafka kafka)
     }
 
     [RealKafkaFact]
+    [Trait(Suite.Trait, Suite.Scenarios)]
     public async Task Groups_that_disagree_hold_all_topics_until_the_outdated_offsets_are_deleted()
     {
         await using var cluster = await StartAsync("latest");

@@ -62,6 +62,7 @@ public sealed class TransactionTests(SharedKafka kafka)
     }
 
     [RealKafkaFact]
+    [Trait(Suite.Trait, Suite.Scenarios)]
     public async Task An_idle_log_that_ends_in_a_marker_has_no_lag_and_resumes_after_retention_has_emptied_it()
     {
         using var admin = new KafkaAdmin(kafka.Server.Bootstrap);

@@ -14,5 +14,6 @@ internal static class Suite
 {
     public const string Trait = "Suite";
 
-    public const string Faults = "faults", Properties = "properties", Manual = "manual", Benchmarks = "benchmarks", Performance = "performance";
+    public const string Scenarios = "scenarios", Faults = "faults", Properties = "properties", Manual = "manual", Benchmarks = "benchmarks";
+    public const string Performance = "performance";
 }

@@ -27,7 +27,7 @@ public sealed partial class ReleasedStoreTests
         SeventhStopped, SeventhKilled, SeventhStoppedOnServer, SeventhKilledOnServer, .. (IEnumerable<string>)WithDeployments,
     ];
 
-    [Theory, Trait("Tier", "Gate")]
+    [Theory, Trait("Suite", "scenarios")]
     [MemberData(nameof(WithTelemetry))]
     public void The_released_store_contains_samples_open_transactions_a_fault_and_private_state(string name)
     {

@@ -11,10 +11,11 @@ public partial class SuiteTests
     [Fact]
     public void Every_test_belongs_to_the_gate_or_to_one_suite_that_runs_its_project()
     {
-        var function = Tests.GetName().Name!.EndsWith(".Integration", StringComparison.Ordinal) ? "integration_tests" : "unit_tests";
+        var isIntegration = Tests.GetName().Name!.EndsWith(".Integration", StringComparison.Ordinal);
+        var function = isIntegration ? "integration_tests" : "unit_tests";
         var parts = Read("tests/runner/parts.sh");
         // The gate divides the unit tests between two processes.
-        foreach (var step in function == "unit_tests" ? ["parallel_tests", "isolated_tests"] : new[] { function })
+        foreach (var step in isIntegration ? [function] : new[] { "parallel_tests", "isolated_tests" })
             parts.ShouldContain($"{step} \"$gate_filter\"\n");
         var suites = SuitesOfFull().Append("performance").Where(suite => Regex.IsMatch(parts, $@"{function} Suite={suite}\b")).ToList();
 

@@ -154,7 +154,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
     [InlineData(2)]
     [InlineData(21)]
     [InlineData(240)]
-    [Trait("Tier", "Gate")]
+    [Trait("Suite", "scenarios")]
     public async Task Overview_charts_have_a_time_axis_with_any_number_of_samples(int samples)
     {
         await using var shown = await browser.OpenAsync(fixture.Node.Server.Address!, "modules");
@@ -209,7 +209,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
     }
 
     [BrowserFact]
-    [Trait("Tier", "Gate")]
+    [Trait("Suite", "scenarios")]
     public async Task Short_calls_are_shown_in_microseconds_in_the_dashboard_and_the_CLI()
     {
         await using var own = await OwnNode.StartAsync(new TestModule("m", (_, _) => ModuleResult.Write(writer => writer.WriteNumber("kw", 1))));
@@ -242,7 +242,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
     }
 
     [BrowserFact]
-    [Trait("Tier", "Gate")]
+    [Trait("Suite", "scenarios")]
     public Task Many_stations_are_listed_page_by_page_and_found() => BrowseStationsAsync(browser, 5_000, _ => Task.CompletedTask);
 
     /// <param name="stations">A multiple of 5,000.</param>

@@ -33,6 +33,7 @@ public sealed class CSharpLifetimeTests
     }
 
     [Fact]
+    [Trait("Suite", "scenarios")]
     public async Task A_crash_rejects_the_deployment_even_if_failures_are_accepted()
     {
         await using var cluster = new DeploymentCluster();

@@ -42,7 +42,7 @@ public sealed class PythonVectorizedTests : VectorizedConformance
     }
 
     [Fact]
-    [Trait("Tier", "Gate")]
+    [Trait("Suite", "scenarios")]
     public async Task A_module_that_always_crashes_starts_few_processes()
     {
         await StartAsync();

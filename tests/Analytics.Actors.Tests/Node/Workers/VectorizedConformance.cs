@@ -83,7 +83,7 @@ public abstract class VectorizedConformance : IAsyncLifetime
     public Task A_station_that_fails_its_group_fails_alone(string bad, string reason) => ShouldFailAloneAsync(bad, reason);
 
     [Fact]
-    [Trait("Tier", "Gate")]
+    [Trait("Suite", "scenarios")]
     public async Task A_module_that_always_hangs_costs_a_few_timeouts_and_then_recovers()
     {
         await StartAsync();

@@ -97,7 +97,7 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Tier", "Gate")]
+    [Trait("Suite", "scenarios")]
     public async Task Single_results_windows_and_dependent_modules_are_published_once()
     {
         foreach (var (module, count) in ((string, int)[])[("single", 8), ("span", 8), ("gathered", 4), ("chained", 4), ("device", 1)])

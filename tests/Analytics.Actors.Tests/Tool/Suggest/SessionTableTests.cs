@@ -48,7 +48,7 @@ public sealed class SessionTableTests : IDisposable
     public Task A_table_gives_the_load_of_its_sessions(string name) => CheckLoadAsync(name);
 
     [Fact]
-    [Trait("Tier", "Gate")]
+    [Trait("Suite", "scenarios")]
     public async Task Every_layout_gives_the_same_load()
     {
         foreach (var name in Tables.Keys) await CheckLoadAsync(name);

@@ -14,7 +14,7 @@ namespace Analytics.Actors.Tests.Core.Charging.Reliability;
 public sealed class BacklogAndCostTests
 {
     [Fact]
-    [Trait("Tier", "Gate")]
+    [Trait("Suite", "scenarios")]
     public void A_silence_that_waits_for_another_partition_outlasts_any_number_of_later_events()
     {
         var options = new CoreNodeOptions { RunLengthMax = 200, Adjust = settings => settings with { ReportsLogEnds = true } };

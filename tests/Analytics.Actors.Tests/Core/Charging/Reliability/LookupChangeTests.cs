@@ -156,6 +156,7 @@ public sealed class LookupChangeTests
     [InlineData(""" "CP1": "T", "CP2": "S" """, "S CP2/1 offline, T CP1/1 faulted", "S CP2/1 0/0, T CP1/1 1/1")]
     [InlineData(""" "CP1": "S", "CP2": "T" """, "S CP1/1 faulted, T CP2/1 offline", "S CP1/1 2/2, T CP2/1 0/0")]
     [InlineData(""" "CP2": "T" """, "S CP1/1 faulted, T CP2/1 offline", "S CP1/1 2/2, T CP2/1 0/0")]
+    [Trait("Suite", "scenarios")]
     public void Another_lookup_moves_only_the_guns_whose_site_changes(string entries, string guns, string counts)
     {
         Apply(Table);

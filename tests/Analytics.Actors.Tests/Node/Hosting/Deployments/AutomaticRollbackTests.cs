@@ -61,7 +61,7 @@ public sealed class AutomaticRollbackTests : IAsyncLifetime
         cluster.Node.Host.Pipeline.Modules["other"].Retries.ShouldBe(7);
     }
 
-    [Fact, Trait("Tier", "Gate")]
+    [Fact, Trait("Suite", "scenarios")]
     public async Task The_first_success_after_an_hour_does_not_end_the_trial_within_its_batch()
     {
         await cluster.BeginAsync();
@@ -107,7 +107,7 @@ public sealed class AutomaticRollbackTests : IAsyncLifetime
         cluster.Node.Host.Running!.Admin.Deployments.Rollback.Comparisons.ShouldBePositive();
     }
 
-    [Theory, Trait("Tier", "Gate")]
+    [Theory, Trait("Suite", "scenarios")]
     [InlineData("the trial is over")]
     [InlineData("the module has not changed")]
     [InlineData("an operator has edited the module")]
@@ -144,7 +144,7 @@ public sealed class AutomaticRollbackTests : IAsyncLifetime
         await RequireNoRollbackAsync(version, "second");
     }
 
-    [Fact, Trait("Tier", "Gate")]
+    [Fact, Trait("Suite", "scenarios")]
     public async Task A_changed_file_outside_the_module_version_puts_the_module_on_trial()
     {
         const string Reads = "assert open(os.path.dirname(__file__) + '/undeclared').read() == 'good'";
@@ -160,7 +160,7 @@ public sealed class AutomaticRollbackTests : IAsyncLifetime
         (await cluster.VersionAsync()).ShouldBe(5);
     }
 
-    [Fact, Trait("Tier", "Gate")]
+    [Fact, Trait("Suite", "scenarios")]
     public async Task Only_the_code_returns_if_the_previous_declaration_names_a_topic_that_is_gone()
     {
         await cluster.BeginAsync();
@@ -191,7 +191,7 @@ public sealed class AutomaticRollbackTests : IAsyncLifetime
         (await cluster.RunAsync("modules", "reload", "m")).Code.ShouldBe(0);
     }
 
-    [Fact, Trait("Tier", "Gate")]
+    [Fact, Trait("Suite", "scenarios")]
     public async Task A_bad_fix_for_code_that_hangs_returns_to_the_last_code_that_worked()
     {
         await cluster.BeginAsync();
@@ -203,7 +203,7 @@ public sealed class AutomaticRollbackTests : IAsyncLifetime
         (await cluster.RunAsync("modules", "rollback")).Output.ShouldContain("restores version 2");
     }
 
-    [Fact, Trait("Tier", "Gate")]
+    [Fact, Trait("Suite", "scenarios")]
     public async Task A_manual_rollback_skips_no_edit_that_followed_code_that_never_worked()
     {
         await cluster.BeginAsync();
@@ -218,7 +218,7 @@ public sealed class AutomaticRollbackTests : IAsyncLifetime
         (await cluster.RunAsync("modules", "rollback")).Output.ShouldContain("restores version 4");
     }
 
-    [Fact, Trait("Tier", "Gate")]
+    [Fact, Trait("Suite", "scenarios")]
     public async Task The_command_fails_if_the_code_fails_for_many_stations_without_a_rollback()
     {
         await cluster.BeginAsync();
@@ -249,7 +249,7 @@ public sealed class AutomaticRollbackTests : IAsyncLifetime
         await cluster.SendAsync("first");
     }
 
-    [Fact, Trait("Tier", "Gate")]
+    [Fact, Trait("Suite", "scenarios")]
     public async Task A_module_and_its_dependent_that_were_deployed_together_return_together()
     {
         await cluster.BeginAsync();

@@ -141,6 +141,7 @@ public sealed class DeploymentTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Suite", "scenarios")]
     public async Task A_deployment_that_is_undone_while_it_is_watched_fails()
     {
         await cluster.BeginAsync();
@@ -168,6 +169,7 @@ public sealed class DeploymentTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Suite", "scenarios")]
     public async Task A_reset_deletes_the_state_on_all_nodes_and_releases_the_calls_that_failed_with_it()
     {
         for (var count = 0; count < 2; count++) await cluster.StartAsync(options => options with { Limits = options.Limits with { Entities = 1 } });
@@ -199,6 +201,7 @@ public sealed class DeploymentTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Suite", "scenarios")]
     public async Task Old_archives_and_their_copies_are_removed()
     {
         await cluster.BeginAsync();
@@ -219,6 +222,7 @@ public sealed class DeploymentTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Suite", "scenarios")]
     public async Task A_damaged_archive_in_the_store_is_reported_and_a_rollback_still_works()
     {
         await cluster.BeginAsync();

@@ -46,6 +46,7 @@ public sealed class RehearsalCommandTests
     }
 
     [Fact]
+    [Trait("Suite", "scenarios")]
     public async Task Only_a_new_lossy_conversion_needs_consent_and_hidden_files_are_named()
     {
         await using var project = new ForecastProject();
@@ -73,6 +74,7 @@ public sealed class RehearsalCommandTests
     }
 
     [Fact]
+    [Trait("Suite", "scenarios")]
     public async Task A_vectorized_module_gets_groups_also_in_the_repetitions()
     {
         await using var project = new ForecastProject();
@@ -83,6 +85,7 @@ public sealed class RehearsalCommandTests
     }
 
     [Fact]
+    [Trait("Suite", "scenarios")]
     public async Task A_suspicious_difference_or_a_destructive_change_asks_in_a_terminal_and_warns_in_a_script()
     {
         await using var project = new ForecastProject();
@@ -103,6 +106,7 @@ public sealed class RehearsalCommandTests
     }
 
     [Fact]
+    [Trait("Suite", "scenarios")]
     public async Task The_command_says_what_it_has_not_compared_and_calls_no_excluded_code()
     {
         await using var project = new ForecastProject();
@@ -161,6 +165,7 @@ public sealed class RehearsalCommandTests
     }
 
     [Fact]
+    [Trait("Suite", "scenarios")]
     public async Task CSharp_code_with_other_settings_and_a_timeout_are_compared()
     {
         await using var cluster = new DeploymentCluster();
@@ -177,6 +182,7 @@ public sealed class RehearsalCommandTests
     }
 
     [Fact, System.Runtime.Versioning.UnsupportedOSPlatform("windows")]
+    [Trait("Suite", "scenarios")]
     public async Task Different_versions_of_a_library_need_consent_even_if_it_is_imported_in_the_call()
     {
         await using var cluster = new DeploymentCluster();

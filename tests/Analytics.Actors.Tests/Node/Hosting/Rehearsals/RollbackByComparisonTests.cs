@@ -49,6 +49,7 @@ public sealed class RollbackByComparisonTests : IAsyncLifetime
     [Theory]
     [InlineData("state['last'] = 'text'", "makes forecast fail")]
     [InlineData("is_rehearsal() or typo()", "has not worked, and forecast is suspended: NameError")]
+    [Trait("Suite", "scenarios")]
     public async Task Code_that_corrupts_its_state_or_fails_only_outside_a_rehearsal_is_rolled_back(string line, string cause)
     {
         project.WriteForecast(line);
@@ -88,6 +89,7 @@ public sealed class RollbackByComparisonTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Suite", "scenarios")]
     public async Task Accepted_failures_do_not_count_but_other_errors_do()
     {
         project.WriteForecast($"{NeedsCelsius}; assert data['load'] < 99 or station_id != 'S3'");

@@ -39,6 +39,7 @@ public sealed class FleetPageTests(Browser browser, FleetFixture fixture) : ICla
     }
 
     [BrowserFact]
+    [Trait("Suite", "scenarios")]
     public async Task The_list_is_sorted_by_its_headings_and_filtered_by_its_form_and_its_tiles()
     {
         await using var shown = await OpenAsync("stations");
@@ -161,6 +162,7 @@ public sealed class FleetPageTests(Browser browser, FleetFixture fixture) : ICla
     [InlineData("[[0, 5], [1, 5], [2, 0], [3, 0], [4, 5], [5, 5]]", "0-1000")]
     [InlineData("[[0, 5], [1, 5], [2, null], [3, 5], [4, null], [5, null]]", "0-200,598-602")]
     [InlineData("[[0, 5], [0.7, 5], [5, 5]]", "0-1000")]
+    [Trait("Suite", "scenarios")]
     public async Task Missing_hours_are_gaps_in_lines_and_in_stacked_areas(string points, string extents)
     {
         await using var shown = await OpenAsync("modules");
