@@ -162,8 +162,8 @@ run_performance() {
   install_kafka --current
   build || return
   build_programs
-  # These are the runtime's defaults.
-  export DOTNET_TC_CallCountThreshold=1e DOTNET_EnableWriteXorExecute=1 DOTNET_GCgen0size=0
+  # Measure with the runtime settings that users have. With an empty threshold, each program uses its own.
+  export DOTNET_TC_CallCountThreshold='' DOTNET_EnableWriteXorExecute=1 DOTNET_GCgen0size=0
   unit_tests Suite=performance xUnit.ParallelizeTestCollections=false
   integration_tests Suite=performance xUnit.ParallelizeTestCollections=false
   return 0
