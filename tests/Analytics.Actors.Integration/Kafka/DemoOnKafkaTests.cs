@@ -8,7 +8,6 @@ namespace Analytics.Actors.Integration.Kafka;
 public class DemoOnKafkaTests(SharedKafka shared)
 {
     [RealKafkaFact]
-    [Trait(Suite.Trait, Suite.Scenarios)]
     public async Task A_demo_creates_its_topics_loses_nothing_and_cleans_up()
     {
         using (var admin = new KafkaAdmin(shared.Server.Bootstrap)) await admin.DeleteAllAsync();

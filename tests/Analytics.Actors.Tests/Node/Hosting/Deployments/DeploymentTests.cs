@@ -169,7 +169,6 @@ public sealed class DeploymentTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Suite", "scenarios")]
     public async Task A_reset_deletes_the_state_on_all_nodes_and_releases_the_calls_that_failed_with_it()
     {
         for (var count = 0; count < 2; count++) await cluster.StartAsync(options => options with { Limits = options.Limits with { Entities = 1 } });

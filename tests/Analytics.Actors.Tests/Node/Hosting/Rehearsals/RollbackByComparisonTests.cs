@@ -89,7 +89,6 @@ public sealed class RollbackByComparisonTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Suite", "scenarios")]
     public async Task Accepted_failures_do_not_count_but_other_errors_do()
     {
         project.WriteForecast($"{NeedsCelsius}; assert data['load'] < 99 or station_id != 'S3'");
