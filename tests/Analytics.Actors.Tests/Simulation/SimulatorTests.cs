@@ -11,7 +11,7 @@ public class SimulatorTests
     [Trait("Tier", "Gate")]
     public void A_seed_produces_the_same_run_each_time()
     {
-        var seed = TestSeed.Value + 2;
+        var seed = TestSeed.Value;
         var first = Simulator.Run(seed, PlantedBug.None, null);
         var second = Simulator.Run(seed, PlantedBug.None, null, keepsHistory: true);
         second.TraceHash.ShouldBe(first.TraceHash, "with or without a history");
