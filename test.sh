@@ -50,10 +50,6 @@ case $* in
 esac
 cd "$root" || exit 2
 require_dotnet
-# shellcheck source=tests/runner/install.sh
-. tests/runner/install.sh
-install_for "${parts[@]}"
-
 # shellcheck source=tests/runner/steps.sh
 . tests/runner/steps.sh
 # The tests start thousands of Python workers. Cached bytecode shortens each start, and a version manager's wrapper script would make it five times
@@ -61,7 +57,11 @@ install_for "${parts[@]}"
 unset PYTHONDONTWRITEBYTECODE
 if [ "$(head -c 2 "$(command -v python3)")" = '#!' ] && [ -x /usr/bin/python3 ]; then
   mkdir "$work/bin" && ln -s /usr/bin/python3 "$work/bin" && PATH=$work/bin:$PATH
+  echo "The tests use /usr/bin/python3, because python3 is a wrapper script. To test another version, activate a virtual environment."
 fi
+# shellcheck source=tests/runner/install.sh
+. tests/runner/install.sh
+install_for "${parts[@]}"
 # shellcheck source=tests/runner/parts.sh
 . tests/runner/parts.sh
 
