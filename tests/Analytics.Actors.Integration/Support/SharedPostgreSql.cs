@@ -12,7 +12,7 @@ internal static class SharedPostgreSql
     });
 
     /// <inheritdoc cref="PostgreSqlServer.CreateDatabase"/>
-    public static async Task<string> CreateDatabaseAsync() => (await Server.Value).CreateDatabase();
+    public static async Task<string> CreateDatabaseAsync() => $"{(await Server.Value).CreateDatabase()};{PostgreSqlServer.ConnectTimeout}";
 
     private static PostgreSqlServer Start()
     {
