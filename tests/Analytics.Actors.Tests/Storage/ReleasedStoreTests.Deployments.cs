@@ -6,7 +6,7 @@ using static Analytics.Actors.Tests.Storage.ReleasedStore;
 
 namespace Analytics.Actors.Tests.Storage;
 
-// Checks the rows of schemas 15 to 17. Version 3 deployed working code, version 4 broke the module "service", and version 5 rolled it back.
+// Checks the rows of schemas 15 to 17. Version 3 deployed working code. The last two versions broke the module "service" and rolled it back.
 // When the node was killed, an outage had suspended that module, and the requests 4 to 6 of three stations were waiting.
 public sealed partial class ReleasedStoreTests
 {
@@ -14,7 +14,8 @@ public sealed partial class ReleasedStoreTests
 
     private static readonly string[] ServiceStations = ["CP1", "CP2", "M1"];
 
-    public static TheoryData<string> WithDeployments => [EighthStopped, EighthKilled, EighthStoppedOnServer, EighthKilledOnServer];
+    public static TheoryData<string> WithDeployments =>
+        [EighthStopped, EighthKilled, EighthStoppedOnServer, EighthKilledOnServer, .. (IEnumerable<string>)WithFailedCalls];
 
     [Theory, Trait("Tier", "Gate")]
     [MemberData(nameof(WithDeployments))]
@@ -27,7 +28,7 @@ public sealed partial class ReleasedStoreTests
         await store.RemoveUnusedArchivesAsync(null, default);
 
         var deployment = await store.ReadDeploymentAsync(default);
-        deployment.Notices.ShouldHaveSingleItem().Text.ShouldStartWith("Module service was rolled back to the code of version 3");
+        deployment.Notices.ShouldHaveSingleItem().Text.ShouldStartWith($"Module service was rolled back to the code of version {(IsEighth(name) ? 3 : 4)}");
         using var cache = new CodeCache(isAllowed: true, store, TimeProvider.System);
         await cache.FetchAsync(deployment, default);
         ServiceCodeIn(deployment.Archive!).ShouldContain("module_input[\"missing\"]");
@@ -55,6 +56,8 @@ public sealed partial class ReleasedStoreTests
     [Theory, Trait("Tier", "Gate")]
     [InlineData(EighthKilled)]
     [InlineData(EighthKilledOnServer)]
+    [InlineData(NinthKilled)]
+    [InlineData(NinthKilledOnServer)]
     public void The_calls_of_a_suspended_module_run_with_their_stored_inputs_and_complete_their_batches(string name)
     {
         using var released = new ReleasedStore(name, server);
@@ -63,8 +66,10 @@ public sealed partial class ReleasedStoreTests
         CallModules(contents["entity"]).Count(module => module == Service).ShouldBe(2 * ServiceStations.Length);
         foreach (var shard in contents["shard"])
         {
+            // Release 0.8 also stored the entries of the other shards.
+            int[] delayed = IsEighth(name) ? [0, 1, 2, 3] : [(int)Number(shard[0])];
             ShardState.Parser.ParseFrom((byte[])shard[5]).Delayed.Where(hold => hold.Modules.Contains(Service)).Select(hold => hold.Shard).Order()
-                .ShouldBe([0, 1, 2, 3]);
+                .ShouldBe(delayed);
         }
 
         var node = Start(released, PipelineOf(released));
@@ -72,7 +77,7 @@ public sealed partial class ReleasedStoreTests
 
         foreach (var station in ServiceStations)
             node.Calls.Where(call => call.Module == Service && call.Station == station).Select(call => (int)call.Input["number"]!).ShouldBe([4, 5, 6]);
-        // The deadlines passed before the restart, but no batch is split into revisions.
+        // The batches have waited for more than a minute, but no batch is split into revisions.
         node.Uploads(Service).Select(upload => upload["stations"]!.AsArray().Count).ShouldBe([3, 3, 3]);
         node.Close();
         CallModules(released.Contents()["entity"]).ShouldBeEmpty();
@@ -80,6 +85,8 @@ public sealed partial class ReleasedStoreTests
         static IEnumerable<string> CallModules(List<object[]> entities) =>
             entities.Where(row => (EntityKind)Number(row[1]) == EntityKind.Call).Select(row => TriggerState.Parser.ParseFrom((byte[])row[3]).Module);
     }
+
+    private static bool IsEighth(string name) => name is EighthStopped or EighthKilled or EighthStoppedOnServer or EighthKilledOnServer;
 
     private static async Task ReadDeploymentsAsync(CheckpointStore store, Dictionary<string, List<string>> tables)
     {

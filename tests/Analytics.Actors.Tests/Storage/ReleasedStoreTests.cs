@@ -58,6 +58,10 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
     private const string EighthStopped = "7d826edc-stopped.db.gz", EighthKilled = "7d826edc-killed.db.gz",
         EighthStoppedOnServer = "7d826edc-stopped.sql.gz", EighthKilledOnServer = "7d826edc-killed.sql.gz";
 
+    /// <summary>Databases of the ninth release, which also have failed calls as dead letters.</summary>
+    private const string NinthStopped = "cd216856-stopped.db.gz", NinthKilled = "cd216856-killed.db.gz",
+        NinthStoppedOnServer = "cd216856-stopped.sql.gz", NinthKilledOnServer = "cd216856-killed.sql.gz";
+
     public static TheoryData<string> WithStations =>
     [
         Stopped, StoppedLater, Killed, KilledOnServer, SecondStopped, SecondKilled, ThirdStopped, ThirdKilled, ThirdStoppedOnServer,
@@ -278,6 +282,11 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
             left["cluster_node"] = left["cluster_node"].ConvertAll(row => row[..21]);
         }
 
+        // No method returns the columns used and error_hash.
+        const int Used = 22, ErrorHash = 27;
+        var hasCallColumns = schema >= 18;
+        if (hasCallColumns) left["dead_letter"] = left["dead_letter"].ConvertAll(row => row.Where((_, column) => column is not (Used or ErrorHash)).ToArray());
+
         var raised = schema >= 10 ? 0 : isSecond ? 1 : 2;
         var tables = new Dictionary<string, List<string>>
         {
@@ -335,8 +344,8 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
             tables["outbox"].AddRange(taken.Outbox.Select(entry => Line(
                 id, entry.Destination.Topic, entry.Destination.Partition, entry.Sequence, entry.Key, entry.Value,
                 JsonSerializer.Serialize(entry.Headers.SelectMany(header => new[] { header.Key, header.Value })), entry.TimestampMs)));
-            tables["dead_letter"].AddRange(
-                (await store.ReadDeadLettersAsync(shard.Shard, DeadLetterFilter.All, 0, int.MaxValue, default)).Select(DeadLetterLine));
+            tables["dead_letter"].AddRange((await store.ReadDeadLettersAsync(shard.Shard, DeadLetterFilter.All, 0, int.MaxValue, default))
+                .Select(stored => DeadLetterLine(stored) + (hasCallColumns ? $" | {CallLine(stored)}" : "")));
         }
 
         var versions = await store.ListConfigurationsAsync(default);
@@ -383,5 +392,13 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
             deadLetter.Reason.Code, deadLetter.Reason.Detail, (int)deadLetter.Form, deadLetter.RecordTimestampMs, deadLetter.TimeMs, deadLetter.Length,
             deadLetter.Checksum,
             deadLetter.ReplayOf?.Shard.Value, deadLetter.ReplayOf?.Number, (int)stored.State, stored.ChangedBy, stored.ChangedMs, deadLetter.Bytes.ToArray());
+    }
+
+    private static string CallLine(StoredDeadLetter stored)
+    {
+        if (stored.DeadLetter.Call is not { } call) return Line("", "", "", null, "", 1, "", 0, null);
+        return Line(
+            call.Module, call.Batch, call.Version, call.FirstRecordMs, string.Join(' ', call.Causes), call.Count,
+            string.Concat(call.Windows.Select(id => $"\n{id}\n")), call.WindowMs, call.Output.IsEmpty ? null : call.Output.ToArray());
     }
 }
