@@ -31,7 +31,7 @@ from typing import Annotated, Any, Dict, List, Optional, TypedDict, Union
 from .rehearsal import is_rehearsal
 
 __all__ = ["DataQuality", "ModuleInput", "NoResult", "Outcome", "State", "StationResult", "is_rehearsal", "traceparent"]
-__version__ = "0.9.0"
+__version__ = "0.10.0"
 
 #: The private state of one station: a dict that the module changes in place. The node saves it when the call returns, and never uploads it.
 #: A parameter ``state`` that has a default value receives the state only if it has this annotation.
