@@ -55,6 +55,9 @@ internal interface IDeviceProtocol
     /// <summary>Returns null if one of the engine's windows keeps the items of the view.</summary>
     public TopicWindow? CreateViewWindow(WindowContext context);
 
+    /// <summary>Returns the fragment of a view from its JSON form, or null if the protocol has no class for these fields.</summary>
+    public InputFragment? RestoreView(InputFragment fields);
+
     /// <summary>Returns null if the views of this device window do not depend on the activity of their source.</summary>
     public ISourceObserver? CreateSourceObserver(TopicConfiguration deviceWindow, ShardSettings settings, ShardOutputs outputs);
 }

@@ -93,6 +93,8 @@ internal sealed class OcppProtocol : IDeviceProtocol
         _ => null,
     };
 
+    public InputFragment? RestoreView(InputFragment fields) => AvailabilityFragment.Restore(fields);
+
     public ISourceObserver? CreateSourceObserver(TopicConfiguration deviceWindow, ShardSettings settings, ShardOutputs outputs) =>
         deviceWindow.HasReliability ? new ChargerSource(deviceWindow, settings, outputs) : null;
 }

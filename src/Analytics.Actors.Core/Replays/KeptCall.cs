@@ -53,8 +53,8 @@ internal sealed class KeptCall
     private ModuleConfiguration? Module => pipeline.Modules.GetValueOrDefault(DeadLetter.Call!.Module);
 
     /// <exception cref="ShapeException">The node could not build the input of the original call.</exception>
-    public static ModuleInput InputOf(KeptCallState state, string station) =>
-        CapturedOf(state).ToModuleInput(station, SavedFragments.SpanOf(state.Call), state.State.Memory);
+    public static ModuleInput InputOf(KeptCallState state, string station, PipelineConfiguration pipeline) =>
+        CapturedOf(state, pipeline).ToModuleInput(station, SavedFragments.SpanOf(state.Call), state.State.Memory);
 
     /// <summary>Returns null if the call can be replayed. Otherwise returns the reason and what to do.</summary>
     /// <param name="isNamed">True if the operator has selected the call by its id.</param>
@@ -71,7 +71,10 @@ internal sealed class KeptCall
         return isOpen ? $"The call belongs to a window of module {name} that is still open. Replay it after the window has ended." : null;
     }
 
-    public ModuleCall ToCall() => new(default, Module!, InputOf(State, DeadLetter.Station)) { Order = CallOrder.Replay };
+    /// <inheritdoc cref="InputOf"/>
+    public ModuleInput ToInput() => InputOf(State, DeadLetter.Station, pipeline);
+
+    public ModuleCall ToCall() => new(default, Module!, ToInput()) { Order = CallOrder.Replay };
 
     /// <summary>Returns what the upload needs. It does not refer to the input, so a large batch holds only its results in memory.</summary>
     public ReplayedCall Complete(in CallOutcome outcome)
@@ -81,7 +84,7 @@ internal sealed class KeptCall
         // A live call would have opened a batch for the single result of its dependency.
         if (call is { Batches: [], FailedDependencies: [var dependency, ..] } && Module!.Batch.Kind == BatchKind.Record)
             batches.Add(new PendingBatch($"{dependency.Topic}:replay.{dependency.DeadLetters[^1]}", default, -1));
-        var startMs = Module!.Forecast is null ? null : StationForecast.StartOf(Module, new Trigger(0, Module.Name) { Captured = CapturedOf(State) });
+        var startMs = Module!.Forecast is null ? null : StationForecast.StartOf(Module, new Trigger(0, Module.Name) { Captured = CapturedOf(State, pipeline) });
         var output = outcome.Kind == CallOutcomeKind.Result ? OutputOf(outcome.Json) : null;
         return new ReplayedCall(DeadLetter with { Bytes = default }, outcome, batches, SavedFragments.SpanOf(call), call.CapturedMs, startMs, output)
         {
@@ -89,7 +92,8 @@ internal sealed class KeptCall
         };
     }
 
-    private static CapturedInput CapturedOf(KeptCallState state) => new(state.Call.CapturedMs, [.. state.Call.Topics.Select(SavedFragments.LoadTopic)]);
+    private static CapturedInput CapturedOf(KeptCallState state, PipelineConfiguration pipeline) =>
+        new(state.Call.CapturedMs, [.. state.Call.Topics.Select(topic => SavedFragments.LoadTopic(topic, pipeline))]);
 
     // Returns the reason if the dependency has no outcome.
     private string? FillIn(string topic, StoredDeadLetter? cause)

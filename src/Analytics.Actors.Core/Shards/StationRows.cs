@@ -230,7 +230,7 @@ internal static class StationRows
 
     private static Stations.CapturedTopic LoadCaptured(Station station, Protocol.CapturedTopic saved, long capturedMs)
     {
-        if (saved.Superseded) return SavedFragments.LoadTopic(saved);
+        if (saved.Superseded) return SavedFragments.LoadTopic(saved, station.Context.Pipeline);
         var status = (TopicStatus)saved.Status;
         var window = status != TopicStatus.Available ? null
             : station.Windows.Find(saved.Topic) ?? station.Context.Globals.Find(saved.Topic);

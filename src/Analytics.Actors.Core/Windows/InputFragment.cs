@@ -19,6 +19,8 @@ public abstract class InputFragment
     /// <summary>The number of periods without a measured value, or null if the fragment is neither a grid nor a padded list.</summary>
     internal virtual int? FilledPeriods => null;
 
+    internal virtual FragmentForm Form => default;
+
     /// <summary>An estimate of the size as JSON, which is how a checkpoint stores the input of a pending call. It must be cheap to compute.</summary>
     internal virtual long SizeBytes => 0;
 

@@ -7,7 +7,6 @@ namespace Analytics.Actors.Core.Charging.Reliability;
 /// <summary>
 /// The input of the OCPP view <c>availability</c> as objects. Reading the newest intervals costs the same for any length of the timelines.
 /// </summary>
-/// <remarks>The input of a call that was restored from a checkpoint may have only the JSON form. A module must handle both.</remarks>
 public sealed class AvailabilityFragment : InputFragment
 {
     // The typical size of an interval as JSON.
@@ -37,11 +36,44 @@ public sealed class AvailabilityFragment : InputFragment
 
     internal override long SizeBytes => deferred.SizeBytes;
 
+    internal override FragmentForm Form => new(IsView: true);
+
     /// <inheritdoc/>
     public override ReadOnlyMemory<byte> GetJson(string name) => deferred.GetJson(name);
 
     /// <inheritdoc/>
     public override bool TryGetSeries(string name, out NumericSeries series) => deferred.TryGetSeries(name, out series);
+
+    /// <summary>Reads what <see cref="Write"/> has written. Returns null for other fields, such as those of another view.</summary>
+    internal static AvailabilityFragment? Restore(InputFragment fields)
+    {
+        if (fields.Names is not [var name] || !fields.GetJson(name).Span.StartsWith("{\"asOf\":"u8)) return null;
+        try
+        {
+            using var document = JsonDocument.Parse(fields.GetJson(name));
+            var view = document.RootElement;
+            AvailabilityTimeline[] guns = [.. view.GetProperty("guns").EnumerateArray().Select(ReadTimeline)];
+            return new AvailabilityFragment([name], ReadTime(view, "asOf"), view.GetProperty("timeZone").GetString()!, guns);
+        }
+        catch (Exception other) when (other is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
+        {
+            // The topic had another declaration when the fields were stored.
+            return null;
+        }
+    }
+
+    private static AvailabilityTimeline ReadTimeline(JsonElement gun) => new(
+        gun.GetProperty("gunNo").GetString()!, gun.GetProperty("charger").GetString()!,
+        [.. gun.GetProperty("intervals").EnumerateArray().Select(ReadInterval)]);
+
+    private static TimelineInterval ReadInterval(JsonElement interval)
+    {
+        string[] errorCodes = interval.TryGetProperty("errorCodes", out var codes) ? [.. codes.EnumerateArray().Select(code => code.GetString()!)] : [];
+        var isOnline = interval.TryGetProperty("online", out _);
+        return new TimelineInterval(ReadTime(interval, "start"), interval.GetProperty("state").GetString(), errorCodes, isOnline);
+    }
+
+    private static long ReadTime(JsonElement owner, string name) => owner.GetProperty(name).GetDateTimeOffset().ToUnixTimeMilliseconds();
 
     private void Write(Utf8JsonWriter json)
     {

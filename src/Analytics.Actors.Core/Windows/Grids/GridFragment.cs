@@ -49,6 +49,8 @@ internal sealed class GridFragment : InputFragment
 
     internal override long SizeBytes => grid.Count * (TimeBytes + (sizeof(double) * (((long)grid.Keys.Length * grid.Keyed.Length) + grid.Single.Length)));
 
+    internal override FragmentForm Form => new(grid.Axis.PeriodMs, HasKeys: keysAt > 0);
+
     internal override int? FilledPeriods => filledPeriods >= 0 ? filledPeriods : filledPeriods = CountFilledPeriods();
 
     public override ReadOnlyMemory<byte> GetJson(string name)

@@ -28,7 +28,7 @@ internal static class FailedCallView
         if (call.State.Call is null) return;
         try
         {
-            var input = KeptCall.InputOf(call.State, call.DeadLetter.Station);
+            var input = call.ToInput();
             view["input"] = JsonNode.Parse(input.ToJson(), documentOptions: new() { MaxDepth = ReceivedInput.DepthMax });
             view["private_state"] = input.State.IsEmpty ? null : JsonNode.Parse(input.State.Span);
             // The JSON lacks the time and the topics of the fields, which modules try needs to repeat the call exactly.

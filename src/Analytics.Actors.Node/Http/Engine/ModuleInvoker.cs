@@ -97,12 +97,12 @@ internal sealed class ModuleInvoker(IModuleAccess node, StationFinder stations, 
         }
     }
 
-    private static ModuleInput ParseInput(string station, byte[] data)
+    private ModuleInput ParseInput(string station, byte[] data)
     {
         try
         {
             if (JsonNode.Parse(data, documentOptions: new() { MaxDepth = ReceivedInput.DepthMax }) is JsonObject fields)
-                return ReceivedInput.Of(fields, station);
+                return ReceivedInput.Of(fields, node.Pipeline, station);
         }
         catch (Exception wrong) when (wrong is JsonException or ArgumentException)
         {

@@ -1,6 +1,8 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Shaping;
 
 namespace Analytics.Actors.Node.Http.Stations;
@@ -17,15 +19,17 @@ internal static class ReceivedInput
     /// <param name="station">The station id, or empty to use the id in the JSON.</param>
     /// <param name="state">The module's private state, as the station's route returns it; null if there is none.</param>
     /// <exception cref="ArgumentException">The data quality field has an invalid format.</exception>
-    public static ModuleInput Of(JsonObject members, string station = "", JsonNode? state = null)
+    public static ModuleInput Of(JsonObject members, PipelineConfiguration pipeline, string station = "", JsonNode? state = null)
     {
         if (station.Length == 0) station = members[StationId]?.ToString() ?? "";
         var quality = members[Quality] as JsonObject;
         members.Remove(StationId);
         members.Remove(Quality);
-        TopicFragment[] fragments = [new("", JsonFragment.Parse(Encoding.UTF8.GetBytes(members.ToJsonString())))];
+        var fields = JsonFragment.Parse(Encoding.UTF8.GetBytes(members.ToJsonString()));
         try
         {
+            var topics = Names("available_topics").Distinct().Select(pipeline.FindWindow).OfType<TopicConfiguration>();
+            TopicFragment[] fragments = [new("", fields), .. TypedFragments(fields, topics)];
             return new ModuleInput(station, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), fragments, new DataQuality
             {
                 AvailableTopics = Names("available_topics"),
@@ -47,4 +51,12 @@ internal static class ReceivedInput
         JsonObject Entries(string list) => quality?[list]?.AsObject() ?? [];
         static double Number(JsonNode? value) => value is null ? 0 : double.Parse(value.ToJsonString(), System.Globalization.CultureInfo.InvariantCulture);
     }
+
+    // The JSON does not say which topic a field comes from. Grids and views have their own accessors, so they claim their declared fields.
+    private static IEnumerable<TopicFragment> TypedFragments(JsonFragment fields, IEnumerable<TopicConfiguration> topics) =>
+        from topic in topics
+        let form = FragmentForm.Of(topic)
+        where form != default
+        let names = InputSchema.Of(topic).Fields.Select(field => field.Name).Intersect(fields.Names).ToArray()
+        select new TopicFragment(topic.Name, RestoredFragment.Of(new JsonFragment(names, Array.ConvertAll(names, fields.GetJson)), form));
 }

@@ -76,7 +76,7 @@ internal sealed class StationFinder(IShardAccess node, IModuleAccess modules, IA
             return StationViews.Input(module, here);
         var (shown, _) = await FindAsync(id, module.Name, isForNode: false, cancellation).ConfigureAwait(false);
         return shown?["input"] is JsonObject fields
-            ? ReceivedInput.Of(fields, state: shown["state"])
+            ? ReceivedInput.Of(fields, node.Pipeline, state: shown["state"])
             : throw new RequestRefusedException(StatusCodes.Status404NotFound, StationDiagnosis.NotFound(id));
     }
 

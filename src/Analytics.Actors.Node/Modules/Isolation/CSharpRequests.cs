@@ -36,31 +36,10 @@ internal static class CSharpRequests
             new(Station, TimeMs, Array.ConvertAll(Topics, topic => topic.Restore()), Quality) { Span = Span, State = State, IsRehearsal = true };
     }
 
-    public sealed record Topic(string Name, byte[]? Json, Dictionary<string, DateTime[]> Times)
+    public sealed record Topic(string Name, byte[]? Json, FragmentForm Form)
     {
-        public static Topic Of(TopicFragment topic)
-        {
-            Dictionary<string, DateTime[]> times = [];
-            foreach (var name in topic.Fragment?.Names ?? [])
-                if (topic.Fragment!.TryGetTimes(name, out var found)) times[name] = found.ToArray();
-            return new Topic(topic.Topic, topic.Fragment?.ToJsonObject(), times);
-        }
+        public static Topic Of(TopicFragment topic) => new(topic.Topic, topic.Fragment?.ToJsonObject(), topic.Fragment?.Form ?? default);
 
-        public TopicFragment Restore() => new(Name, Json is null ? null : new Fragment(JsonFragment.Parse(Json), Times));
-    }
-
-    private sealed class Fragment(JsonFragment fields, Dictionary<string, DateTime[]> periods) : InputFragment
-    {
-        public override IReadOnlyList<string> Names => fields.Names;
-
-        public override ReadOnlyMemory<byte> GetJson(string name) => fields.GetJson(name);
-
-        public override bool TryGetSeries(string name, out NumericSeries series) => fields.TryGetSeries(name, out series);
-
-        public override bool TryGetTimes(string name, out ReadOnlyMemory<DateTime> times)
-        {
-            times = periods.GetValueOrDefault(name);
-            return periods.ContainsKey(name);
-        }
+        public TopicFragment Restore() => new(Name, Json is null ? null : RestoredFragment.Of(JsonFragment.Parse(Json), Form));
     }
 }

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Configuration;
-using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
@@ -189,7 +188,7 @@ internal sealed class TryCommand
         await using var modules = LocalModules.Load(withCode, options.Code, error, options.WorkersOf, warn);
         var module = debugged?.Module ?? modules.ByName.GetValueOrDefault(wanted)
             ?? throw new BadArgumentsException($"Module \"{wanted}\" has no \"code\" in {options.Pipeline} and is not a built-in module.");
-        var given = failed?.Input;
+        var given = failed is { } kept ? KeptCall.InputOf(kept.Call, kept.Station, configured) : null;
         PastRecords? recorded = null;
         var selected = parse.GetValue(station) is { } typed ? StationIds.InCase(typed, configured.IdCase) : null;
         var batch = parse.GetValue(at) is not { } batchId ? null
@@ -213,7 +212,7 @@ internal sealed class TryCommand
                     var response = await node.GetAsync(
                         $"/api/v1/station?id={Uri.EscapeDataString(id)}&module={Uri.EscapeDataString(wanted)}", cancellation)
                         .ConfigureAwait(false);
-                    if (response?["input"] is JsonObject fields) given = ReceivedInput.Of(fields, state: response["state"]);
+                    if (response?["input"] is JsonObject fields) given = ReceivedInput.Of(fields, configured, state: response["state"]);
                     return given is null ? CommandRoot.Failed : CommandRoot.Done;
                 }
                 catch (BadArgumentsException refused)
@@ -258,7 +257,7 @@ internal sealed class TryCommand
     }
 
     // Returns null if the request has failed, which the client has reported.
-    private async Task<(string Module, ModuleInput Input)?> ReadFailedCallAsync(ParseResult parse, string id, CancellationToken cancellation)
+    private async Task<(string Module, KeptCallState Call, string Station)?> ReadFailedCallAsync(ParseResult parse, string id, CancellationToken cancellation)
     {
         JsonNode? view = null;
         await apiView.WithNodeAsync(parse, async node =>
@@ -270,7 +269,7 @@ internal sealed class TryCommand
         if (view["module"] is null) throw new BadArgumentsException($"Dead letter {id} has no input of a module call. Its reason is {view["reason"]}.");
         if (view["snapshot"] is not { } snapshot)
             throw new BadArgumentsException($"Dead letter {id} has no complete input. {Visible($"{view["not_replayable"]}")}");
-        return ($"{view["module"]}", KeptCall.InputOf(KeptCallState.Parser.ParseFrom(Convert.FromBase64String($"{snapshot}")), $"{view["station"]}"));
+        return ($"{view["module"]}", KeptCallState.Parser.ParseFrom(Convert.FromBase64String($"{snapshot}")), $"{view["station"]}");
     }
 
     private static string RecordsExample(PipelineConfiguration pipeline, string? declaration, string module, string id)

@@ -108,7 +108,7 @@ public sealed class ArrayInputTests
             var live = Shape(topic, ["""{"t":"2025-10-26T00:00:00Z","total":1}""", .. Enumerable.Range(0, random.Next(4)).Select(_ => Row())]);
             var saved = new CapturedTopic();
             SavedFragments.Save(live, saved, null);
-            fragments.AddRange(live, SavedFragments.Load(saved)!);
+            fragments.AddRange(live, SavedFragments.Load(saved, live.Form)!);
         }
 
         var seen = await ShowAsync(rules, fragments);
@@ -145,7 +145,7 @@ public sealed class ArrayInputTests
             var live = Shape(topic, [.. Enumerable.Range(0, random.Next(1, 7)).Select(_ => $$"""{"kw":{{random.Pick(values)}},"gunId":{{round}}}""")]);
             var saved = new CapturedTopic();
             SavedFragments.Save(live, saved, null);
-            fragments.AddRange(live, SavedFragments.Load(saved)!);
+            fragments.AddRange(live, SavedFragments.Load(saved, live.Form)!);
         }
 
         var seen = await ShowAsync(Rules(topic), fragments);
