@@ -73,6 +73,9 @@ public readonly struct ModuleResult
     /// <summary>The version of the code that computed this result, or null if it is unknown.</summary>
     internal string? Version { get; init; }
 
+    /// <summary>What <see cref="State"/> lacks of the object that it was serialized from. The host warns of it.</summary>
+    internal States.StateLoss? StateLoss { get; init; }
+
     /// <summary>
     /// Returns this result, or this absence of a result, with the module's new private state for the station. The node checkpoints the
     /// state together with the outcome and passes it to the next call as <see cref="ModuleInput.State"/>. The state is never uploaded.

@@ -1,8 +1,12 @@
 using System.Text.Json;
+using Analytics.Actors.Core.Modules.States;
 
 namespace Analytics.Actors.Core.Modules;
 
-/// <summary>Reads and writes a module's private state as a .NET object, with <see cref="JsonSerializer"/>.</summary>
+/// <summary>
+/// Reads and writes a module's private state as a .NET object, with <see cref="JsonSerializer"/>. The state includes public fields, tuples, and
+/// properties with a private setter or without one.
+/// </summary>
 public static class ModuleStateJson
 {
     /// <summary>Deserializes <see cref="ModuleInput.State"/>. Returns null if the module has no state for the station.</summary>
@@ -11,11 +15,45 @@ public static class ModuleStateJson
         where T : class
     {
         ArgumentNullException.ThrowIfNull(input);
-        return input.State.IsEmpty ? null : JsonSerializer.Deserialize<T>(input.State.Span, options);
+        return input.State.IsEmpty ? null : (T?)Read(input.State.Span, typeof(T), options);
     }
 
-    /// <summary>Serializes an object and passes it to <see cref="ModuleResult.WithState"/>. Null deletes the state.</summary>
+    /// <summary>
+    /// Serializes an object and passes it to <see cref="ModuleResult.WithState"/>. Null deletes the state. The node warns if the next call would
+    /// receive a different object.
+    /// </summary>
     public static ModuleResult WithSerializedState<T>(this ModuleResult result, T? state, JsonSerializerOptions? options = null)
-        where T : class =>
-        result.WithState(state is null ? "{}"u8.ToArray() : JsonSerializer.SerializeToUtf8Bytes(state, options));
+        where T : class
+    {
+        if (state is null) return result.WithState("{}"u8.ToArray());
+        var type = typeof(T) == typeof(object) ? state.GetType() : typeof(T);
+        var json = Write(state, options);
+        return result.WithState(json) with { StateLoss = StateSerializer.FindLoss(state, () => Read(json, type, options)) };
+    }
+
+    // A module must keep running if only its fields cannot be stored. It then gets its properties, and a warning about the rest.
+    private static byte[] Write<T>(T state, JsonSerializerOptions? options)
+    {
+        try
+        {
+            var json = JsonSerializer.SerializeToUtf8Bytes(state, StateSerializer.Extend(options));
+            return json.Length <= ModuleResult.StateBytesMax ? json : JsonSerializer.SerializeToUtf8Bytes(state, options);
+        }
+        catch (Exception failure) when (failure is JsonException || StateSerializer.IsUnsupportedType(failure))
+        {
+            return JsonSerializer.SerializeToUtf8Bytes(state, options);
+        }
+    }
+
+    private static object? Read(ReadOnlySpan<byte> json, Type type, JsonSerializerOptions? options)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize(json, type, StateSerializer.Extend(options));
+        }
+        catch (Exception failure) when (StateSerializer.IsUnsupportedType(failure))
+        {
+            return JsonSerializer.Deserialize(json, type, options);
+        }
+    }
 }

@@ -1,0 +1,59 @@
+using System.Collections;
+using System.Reflection;
+using System.Text.Json.Serialization.Metadata;
+
+namespace Analytics.Actors.Core.Modules.States;
+
+/// <summary>Makes <see cref="System.Text.Json.JsonSerializer"/> read the members that it would write but skip when reading.</summary>
+internal static class RestorableMembers
+{
+    public const BindingFlags Declared = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
+
+    /// <summary>A contract modifier for private setters, auto-properties without a setter and read-only fields.</summary>
+    /// <remarks>A collection is replaced instead of populated, because its initial elements would otherwise be added again with each read.</remarks>
+    public static void AddSetters(JsonTypeInfo type)
+    {
+        if (type.Kind != JsonTypeInfoKind.Object) return;
+        // An ignored member has no getter.
+        foreach (var property in type.Properties.Where(property => property.Get is not null && !property.IsExtensionData))
+        {
+            var storage = StorageOf(property.AttributeProvider as MemberInfo);
+            property.Set ??= SetterOf(property.AttributeProvider as PropertyInfo, storage);
+            if (property.Set is { } set && storage is not null && MayHaveComparer(property.PropertyType))
+                property.Set = (owner, value) => set(owner, WithComparerOf(storage.GetValue(owner), value));
+        }
+    }
+
+    /// <summary>Returns the field itself, or the field of an auto-property. Returns null for any other property.</summary>
+    public static FieldInfo? StorageOf(MemberInfo? member) =>
+        member as FieldInfo ?? member?.DeclaringType!.GetField($"<{member.Name}>k__BackingField", Declared);
+
+    /// <summary>Returns the comparer of a dictionary or a set, or null if it has none or compares as it does by default.</summary>
+    public static object? CustomComparerOf(object? collection)
+    {
+        if (collection is null or IList) return null;
+        var property = collection.GetType().GetProperty("Comparer") ?? collection.GetType().GetProperty("KeyComparer");
+        if (property is not { PropertyType.GenericTypeArguments: [var key] }) return null;
+        var isOrder = property.PropertyType.GetGenericTypeDefinition() == typeof(IComparer<>);
+        var standard = (isOrder ? typeof(Comparer<>) : typeof(EqualityComparer<>)).MakeGenericType(key).GetProperty("Default")!.GetValue(null);
+        var comparer = property.GetValue(collection);
+        var isStandard = Equals(comparer, standard) || (!isOrder && StringComparer.Ordinal.Equals(comparer));
+        return isStandard ? null : comparer;
+    }
+
+    private static Action<object, object?>? SetterOf(PropertyInfo? property, FieldInfo? storage)
+    {
+        if (property?.SetMethod is { } setter) return (owner, value) => setter.Invoke(owner, BindingFlags.DoNotWrapExceptions, null, [value], null);
+        return storage is null ? null : storage.SetValue;
+    }
+
+    private static bool MayHaveComparer(Type type) => type.IsGenericType && type.IsAssignableTo(typeof(IEnumerable)) && !type.IsAssignableTo(typeof(IList));
+
+    // The serializer creates collections with the default comparer, so a dictionary would no longer ignore the case of its keys.
+    private static object? WithComparerOf(object? initial, object? read)
+    {
+        if (read is null || CustomComparerOf(initial) is not { } comparer) return read;
+        var copy = initial!.GetType().GetConstructor([read.GetType(), comparer.GetType()]);
+        return copy?.Invoke(BindingFlags.DoNotWrapExceptions, null, [read, comparer], null) ?? read;
+    }
+}

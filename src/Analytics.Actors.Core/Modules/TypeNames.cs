@@ -1,0 +1,20 @@
+namespace Analytics.Actors.Core.Modules;
+
+/// <summary>Spells the types of a C# module for messages, as its source code does.</summary>
+internal static class TypeNames
+{
+    private static readonly Dictionary<Type, string> Keywords = new()
+    {
+        [typeof(bool)] = "bool", [typeof(byte)] = "byte", [typeof(short)] = "short", [typeof(int)] = "int", [typeof(long)] = "long",
+        [typeof(float)] = "float", [typeof(double)] = "double", [typeof(decimal)] = "decimal", [typeof(string)] = "string",
+        [typeof(object)] = "object", [typeof(void)] = "void",
+    };
+
+    public static string Of(Type type)
+    {
+        if (Nullable.GetUnderlyingType(type) is { } value) return $"{Of(value)}?";
+        if (type.IsArray) return $"{Of(type.GetElementType()!)}[{new string(',', type.GetArrayRank() - 1)}]";
+        if (type.IsGenericType) return $"{type.Name.Split('`')[0]}<{string.Join(", ", type.GetGenericArguments().Select(Of))}>";
+        return Keywords.GetValueOrDefault(type, type.Name);
+    }
+}
