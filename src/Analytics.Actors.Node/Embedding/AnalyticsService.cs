@@ -5,7 +5,7 @@ using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Http;
 using Analytics.Actors.Node.LogEvents;
-using Analytics.Actors.Node.Modules;
+using Analytics.Actors.Node.Modules.Services;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -32,6 +32,8 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
     private readonly IHostApplicationLifetime lifetime;
     private readonly AnalyticsOptions options;
     private readonly IServiceProvider services;
+    private readonly ApplicationServices application;
+    private readonly RegisteredModules registered;
     private readonly ApplicationLogging logging;
     private readonly ILogger logger;
     private readonly CancellationTokenSource stopping = new();
@@ -39,18 +41,18 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
     private Task starting = Task.CompletedTask;
     private Timer? shrinking;
 
-    /// <param name="modules">All modules that the application has registered.</param>
     public AnalyticsService(
-        IOptions<AnalyticsOptions> options, IEnumerable<IModule> modules, IOptions<HostOptions> host, IHostApplicationLifetime lifetime,
-        ILoggerFactory logging,
-        IServiceProvider services, IEnumerable<IBatchHandler> handlers)
+        IOptions<AnalyticsOptions> options, IOptions<HostOptions> host, IHostApplicationLifetime lifetime, ILoggerFactory logging,
+        ApplicationServices application)
     {
         this.options = options.Value;
         this.host = host.Value;
         this.lifetime = lifetime;
-        this.services = services;
-        this.modules = [.. modules, .. handlers.Select(handler => new HandlerModule(handler))];
+        this.application = application;
         this.logging = new ApplicationLogging(logging);
+        services = application.Root;
+        registered = new RegisteredModules(application);
+        modules = registered.Resolve();
         logger = logging.CreateLogger("Analytics.Actors.Node");
     }
 
@@ -71,7 +73,7 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
         ArgumentOutOfRangeException.ThrowIfGreaterThan(shards, NodeOptions.ShardsMax);
         var plan = Plan();
         var resharder = new Resharder(
-            plan.Options, () => plan.Dependencies(plan.Options.Store.Connect(), logging, modules), TimeProvider.System);
+            plan.Options, () => plan.Dependencies(plan.Options.Store.Connect(), logging, modules) with { Application = application }, TimeProvider.System);
         try
         {
             return await resharder.RunAsync(shards, limit, skippedTopics, waits => logger.Reshard(waits), cancellation)
@@ -93,7 +95,7 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
         var effective = plan.Options.Describe().Split('\n', StringSplitOptions.RemoveEmptyEntries)
             .Where(line => !WithoutEffect().Any(section => line.StartsWith(section, StringComparison.Ordinal)));
         logger.EffectiveConfiguration(string.Join('\n', effective));
-        served = new ServedNode(plan, logging, modules, options.Serves, options.Akka is { } extend ? akka => extend(akka, services) : null);
+        served = new ServedNode(plan, logging, modules, options.Serves, options.Akka is { } extend ? akka => extend(akka, services) : null, application);
         // The application manages the heap, but the node must shrink its own buffer pool.
         shrinking = new Timer(_ => BufferPool.Shared.Shrink(), null, ShrinkEvery, ShrinkEvery);
         starting = StartNodeAsync(served);
@@ -149,6 +151,7 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
             await node.DisposeAsync().ConfigureAwait(false);
         }
 
+        await registered.DisposeAsync().ConfigureAwait(false);
         base.Dispose();
         stopping.Dispose();
     }

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Embedding;
+using Analytics.Actors.Node.Modules.Services;
 using Microsoft.Extensions.Hosting;
 
 // By convention, service registration extensions live in this namespace.
@@ -22,6 +23,7 @@ public static class AnalyticsServiceExtensions
         services.AddOptions<AnalyticsOptions>();
         if (configure is not null) services.Configure(configure);
         if (!isFirst) return services;
+        services.AddSingleton(provider => new ApplicationServices(provider, [.. services]));
         services.AddSingleton<AnalyticsService>();
         services.AddHostedService(provider => provider.GetRequiredService<AnalyticsService>());
         services.AddHealthChecks().AddCheck<AnalyticsHealthCheck>(AnalyticsHealthCheck.Name, tags: ["ready"]);

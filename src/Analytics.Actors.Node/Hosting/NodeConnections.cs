@@ -33,7 +33,7 @@ internal sealed class NodeConnections
         var member = new ClusterSystemSettings(
             TransportSetup.Of(options, Registrar.IsTrustedAsync), options.Roles.Names, options.Shards, options.StopDeadline,
             Registrar.Store,
-            dependencies.Logging, dependencies.Akka, dependencies.MembershipTime);
+            dependencies.Logging, dependencies.Akka, dependencies.MembershipTime, dependencies.Application?.Root);
         // Created after the certificates have been read, so that an unreadable certificate does not leave a Kafka client open.
         Lookup = new PositionLookup(dependencies.Kafka, ShardSettings.PositionsGroupOf(options.Group), context.KafkaLog);
         Brokers = new BrokerProbe(Lookup, $"{options.Group}.dead-letters", dependencies.Time);

@@ -8,6 +8,7 @@ using Analytics.Actors.Node.LogEvents;
 using Analytics.Actors.Node.Logging;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Modules.Archives;
+using Analytics.Actors.Node.Modules.Services;
 using Microsoft.Extensions.Logging;
 
 namespace Analytics.Actors.Node.Hosting;
@@ -27,7 +28,10 @@ internal sealed class NodeContext
         Logger = dependencies.Logging.CreateLogger("Analytics.Actors.Node");
         Observer = new NodeObserver(Logger, dependencies.Pipeline, dependencies.Time, options.NodeId);
         Archives = new CodeCache(options.Code.Deploy, dependencies.Store, dependencies.Time);
-        var loader = new ModuleLoader(options.Code, options.WorkersOf, Logger, Observer.Warn, dependencies.Time) { Archives = Archives, Probes = true };
+        var loader = new ModuleLoader(options.Code, options.WorkersOf, Logger, Observer.Warn, dependencies.Time)
+        {
+            Archives = Archives, Probes = true, Services = new ModuleServices(dependencies.Logging, Application: dependencies.Application),
+        };
         Modules = new NodeModules(loader, Archives, dependencies, Logger);
         var kafkaLogger = dependencies.Logging.CreateLogger("Analytics.Actors.Kafka");
         KafkaLog = kafkaLogger.ForwardKafkaEntry;

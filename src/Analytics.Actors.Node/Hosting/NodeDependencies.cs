@@ -6,6 +6,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Hosting.Loop;
+using Analytics.Actors.Node.Modules.Services;
 using Analytics.Actors.Storage;
 using Microsoft.Extensions.Logging;
 
@@ -42,6 +43,9 @@ internal sealed record NodeDependencies
 
     /// <summary>The minimum timeout for queries to the shard loop and to other nodes. Tests raise it because they share their machine.</summary>
     public TimeSpan MinQueryTimeout { get; init; }
+
+    /// <summary>The services of the application that embeds the node, or null.</summary>
+    public ApplicationServices? Application { get; init; }
 
     /// <summary>A callback that adds extensions, actors or Akka settings to the cluster's actor system.</summary>
     public Action<AkkaConfigurationBuilder>? Akka { get; init; }

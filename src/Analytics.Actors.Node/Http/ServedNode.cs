@@ -3,6 +3,7 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Http.Fleet;
 using Analytics.Actors.Node.Http.Peers;
+using Analytics.Actors.Node.Modules.Services;
 using Analytics.Actors.Storage;
 using Microsoft.Extensions.Logging;
 
@@ -23,11 +24,12 @@ internal sealed class ServedNode : IAsyncDisposable
     /// <param name="isServed">Whether the node listens on its configured endpoints.</param>
     /// <param name="akka">See <see cref="NodeDependencies.Akka"/>.</param>
     public ServedNode(
-        NodePlan plan, ILoggerFactory logging, IReadOnlyList<IModule> modules, bool isServed = true, Action<AkkaConfigurationBuilder>? akka = null)
+        NodePlan plan, ILoggerFactory logging, IReadOnlyList<IModule> modules, bool isServed = true, Action<AkkaConfigurationBuilder>? akka = null,
+        ApplicationServices? application = null)
     {
         this.logging = logging;
         store = plan.Options.Store.Connect();
-        Host = new NodeHost(plan.Options, plan.Dependencies(store, logging, modules) with { Akka = akka });
+        Host = new NodeHost(plan.Options, plan.Dependencies(store, logging, modules) with { Akka = akka, Application = application });
         Host.CheckAdmission = new ModuleAdmission(new NodeFacade(Host), Host.Context.Logger).CheckAsync;
         server = isServed ? new NodeServer(Host, logging) : null;
     }

@@ -30,6 +30,9 @@ internal static partial class ModuleLogEvents
     [LoggerMessage(41, LogLevel.Information, "ModuleOutput: Module {Module} (process {Process}) printed: {Line}", EventName = "ModuleOutput")]
     public static partial void ModuleOutput(this ILogger logger, string module, int process, string line);
 
+    [LoggerMessage(41, LogLevel.Information, "ModuleOutput: Module {Module} (station {StationId}) printed: {Line}", EventName = "ModuleOutput")]
+    public static partial void ModuleOutputOfStation(this ILogger logger, string module, string stationId, string line);
+
     [LoggerMessage(41, LogLevel.Information,
         "ModuleOutput: Module {Module} printed {Count} more lines, which the rate limit suppressed.",
         EventName = "ModuleOutput")]

@@ -16,7 +16,7 @@ internal sealed class PlainLog(TextWriter output) : ILoggerProvider, ILogger
         if (!IsEnabled(logLevel)) return;
         try
         {
-            lock (output) output.WriteLine(formatter(state, exception));
+            lock (output) output.WriteLine(exception is null ? formatter(state, null) : $"{formatter(state, exception)}\n{exception}");
         }
         catch (ObjectDisposedException)
         {

@@ -25,9 +25,10 @@ namespace Analytics.Actors.Node.Membership;
 /// <param name="HandOffLimit">The timeout for releasing a shard.</param>
 /// <param name="Extend">The application's additional Akka configuration.</param>
 /// <param name="Time">The clock for the timeouts and intervals of membership. Akka's own timers use the system clock.</param>
+/// <param name="Application">The services of the application that embeds the node.</param>
 internal sealed record ClusterSystemSettings(
     TransportSetup Transport, IReadOnlyList<string> Roles, int Shards, TimeSpan HandOffLimit, IMembershipStore Store, ILoggerFactory Logging,
-    Action<AkkaConfigurationBuilder>? Extend, TimeProvider Time);
+    Action<AkkaConfigurationBuilder>? Extend, TimeProvider Time, IServiceProvider? Application = null);
 
 /// <summary>
 /// One incarnation of this node as a cluster member: an actor system with remoting, cluster membership and a shard region. A removed incarnation can
@@ -78,7 +79,13 @@ internal sealed class ClusterSystem : IAsyncDisposable
         collection.AddLogging();
         var application = new DetachedLifetime();
         collection.AddSingleton<IHostApplicationLifetime>(application);
-        collection.AddAkka(Name, builder => Configure(builder, settings));
+        collection.AddAkka(Name, (builder, own) =>
+        {
+            Configure(builder, settings);
+            // AddSetup ignores this kind of setup.
+            if (settings.Application is { } outer)
+                builder.Setups.Add(Akka.DependencyInjection.DependencyResolverSetup.Create(new ActorServices(own, outer)));
+        });
         var services = collection.BuildServiceProvider();
         try
         {

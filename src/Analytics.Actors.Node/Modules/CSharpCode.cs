@@ -1,13 +1,25 @@
 namespace Analytics.Actors.Node.Modules;
 
 /// <summary>Everything that is needed to construct a C# module, in the node or in a worker process.</summary>
-/// <param name="Settings">A JSON object that may contain secrets, or null if there are no settings.</param>
-/// <param name="Files">The paths of the data files by name.</param>
-/// <param name="Declaration">See <see cref="ModuleVersions.Declaration"/>.</param>
-internal sealed record CSharpCode(
-    string File, string TypeName, string? Settings, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> Tables,
-    IReadOnlyDictionary<string, string> Files, string Declaration)
+/// <param name="Name">The name of the module or of its batch handler in the pipeline.</param>
+internal sealed record CSharpCode(string Name, string File, string TypeName)
 {
+    /// <summary>The module folder that contains the file. Null stands for the file's own folder.</summary>
+    public string? Folder { get; init; }
+
+    /// <summary>A JSON object that may contain secrets, or null if there are no settings.</summary>
+    public string? Settings { get; init; }
+
+    public IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> Tables { get; init; } =
+        new Dictionary<string, IReadOnlyDictionary<string, string>>();
+
+    /// <summary>The paths of the data files by name.</summary>
+    public IReadOnlyDictionary<string, string> Files { get; init; } = new Dictionary<string, string>();
+
+    /// <summary>See <see cref="ModuleVersions.Declaration"/>.</summary>
+    public string Declaration { get; init; } = "";
+
+    public bool IsDeployed { get; init; }
     public bool IsHandler { get; init; }
     public bool IsVectorized { get; init; }
     public bool SharesSettings { get; init; }

@@ -1,17 +1,24 @@
 using System.Text.Json;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Node.Workers;
 
 namespace Analytics.Actors.Node.Modules;
 
 /// <summary>Adapts a C# batch handler to <see cref="IModule"/>, so that its calls use the pools, timeouts and retries of module calls.</summary>
-internal sealed class HandlerModule(IBatchHandler handler) : IModule
+internal sealed class HandlerModule(IBatchHandler handler) : IModuleAdapter
 {
-    public string Name => $"{handler.ModuleName}.handler";
+    private const string Suffix = ".handler";
 
-    public IBatchHandler Handler => handler;
+    public string Name => NameFor(handler.ModuleName);
 
-    /// <summary>Returns the type that a user wrote, for versions and messages.</summary>
-    public static Type TypeOf(IModule module) => module is HandlerModule adapter ? adapter.Handler.GetType() : module.GetType();
+    public Type UserType => handler.GetType();
+
+    public object Instance => handler;
+
+    /// <summary>Returns the name under which the batch handler of a module runs.</summary>
+    public static string NameFor(string module) => $"{module}{Suffix}";
+
+    public static bool IsHandlerName(string? name) => name?.EndsWith(Suffix, StringComparison.Ordinal) == true;
 
     /// <summary>Reads the input of a handler call.</summary>
     public static BatchResults Read(ModuleInput input) => new()

@@ -2,6 +2,7 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Logging;
+using Analytics.Actors.Node.Modules.Services;
 using Analytics.Actors.Node.Workers;
 using Microsoft.Extensions.Logging;
 
@@ -25,6 +26,9 @@ internal sealed class LocalModules : IAsyncDisposable
 
     public IReadOnlyDictionary<string, IModule> ByName { get; }
 
+    /// <inheritdoc cref="ModuleLoader.CreateLog"/>
+    public WorkerLog CreateLog(string module) => loader.CreateLog(module);
+
     /// <param name="error">Receives the modules' output and warnings.</param>
     /// <param name="limitsOf">Returns the worker limits of a pool. If null, each module gets one process of its pool.</param>
     /// <param name="warn">Receives the warnings instead of <paramref name="error"/>.</param>
@@ -35,7 +39,7 @@ internal sealed class LocalModules : IAsyncDisposable
         var logging = LoggerFactory.Create(builder => builder.AddProvider(new PlainLog(error)));
         var loader = new ModuleLoader(
             code, limitsOf ?? (pool => code.WorkersOf(pool) with { Processes = 1, MemoryBytes = null }), logging.CreateLogger("modules"),
-            warn ?? error.WriteLine, TimeProvider.System);
+            warn ?? error.WriteLine, TimeProvider.System) { Services = new ModuleServices(logging) };
         var catalog = ModuleCatalog.WithBuiltIns(pipeline.CodeTables);
         var modules = catalog.Names.ToDictionary(name => name, name => catalog.Find(name)!, StringComparer.Ordinal);
         foreach (var (name, module) in loader.Use(pipeline)) modules[name] = module;

@@ -1,12 +1,12 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Runtime.Loader;
-using System.Text.Json;
-using System.Text.Json.Nodes;
-using System.Text.Json.Serialization;
-using System.Text.Json.Serialization.Metadata;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Node.Modules.Assemblies;
+using Analytics.Actors.Node.Modules.Services;
+using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Node.Workers.Output;
 
 namespace Analytics.Actors.Node.Modules;
 
@@ -14,160 +14,137 @@ namespace Analytics.Actors.Node.Modules;
 internal static class ModuleAssembly
 {
     // Keeps each load context alive. An unreferenced context loads no more assemblies, so a library that a module first needs in a call would not be found.
-    private static readonly ConditionalWeakTable<IModule, LoadContext> Contexts = [];
+    private static readonly ConditionalWeakTable<IModule, AssemblyLoadContext> Contexts = [];
 
-    // Settings are handwritten, so unknown keys and missing required keys are errors.
-    private static readonly JsonSerializerOptions SettingsForm = new(JsonSerializerDefaults.Web)
-    {
-        NumberHandling = JsonNumberHandling.Strict,
-        UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
-        RespectNullableAnnotations = true,
-        RespectRequiredConstructorParameters = true,
-        Converters = { new JsonStringEnumConverter(JsonNamingPolicy.CamelCase) },
-        TypeInfoResolver = new DefaultJsonTypeInfoResolver(),
-    };
-
-    /// <summary>
-    /// Creates a module from a type. The type's constructor takes either no argument or its settings, as a class or record whose properties are the
-    /// keys.
-    /// </summary>
-    /// <param name="settings">A JSON object, or null if there are no settings.</param>
-    /// <param name="tables">The pipeline's code tables. A declared setting that has the name of a table and no value receives that table.</param>
-    /// <param name="isHandler">True if the type must be an <see cref="IBatchHandler"/>.</param>
+    /// <summary>Loads a module's type in its own load context, and creates an instance.</summary>
     /// <param name="unused">Receives the settings that the type does not declare. If null, such a setting is an error.</param>
     /// <exception cref="ModuleLoadException">The file is not an assembly, the type does not exist, or the type rejects the settings.</exception>
-    public static IModule Create(
-        string path, string typeName, string? settings, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>>? tables = null,
-        bool isHandler = false, List<string>? unused = null) =>
-        Load(path, assembly => [Construct(Find(assembly, path, typeName, isHandler), settings, tables, isHandler, unused)])[0];
+    public static IModule Create(CSharpCode code, ModuleServices services, List<string>? unused = null) =>
+        Load(code, services, assembly => Construct(Find(assembly, code), code, services, unused));
 
     /// <summary>Creates another instance of a type that <see cref="Create"/> has loaded.</summary>
     /// <exception cref="ModuleLoadException">The constructor has failed.</exception>
-    public static IModule CreateAgain(
-        Type type, string? settings, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> tables, bool isHandler, List<string>? unused)
+    public static IModule CreateAgain(Type type, CSharpCode code, ModuleServices services, List<string>? unused)
     {
         try
         {
-            var module = Construct(type, settings, tables, isHandler, unused);
-            Contexts.Add(module, (LoadContext)ContextOf(module));
-            return module;
+            return Construct(type, code, services, unused);
         }
         catch (Exception problem) when (problem is not ModuleLoadException)
         {
-            throw new ModuleLoadException(problem.GetBaseException().Message, problem);
+            throw new ModuleLoadException($"{problem.Message}{ModuleErrors.CausesOf(problem)}", problem);
         }
     }
 
-    /// <summary>Creates modules from an assembly in its own load context. A failure becomes a one-line <see cref="ModuleLoadException"/>.</summary>
-    public static IReadOnlyList<IModule> Load(string path, Func<Assembly, IReadOnlyList<IModule>> make)
+    /// <summary>Creates modules that take no services, in one load context.</summary>
+    public static IReadOnlyList<IModule> LoadAll(string path, Func<Assembly, IReadOnlyList<IModule>> make) =>
+        Load(new CSharpCode("", path, ""), null, _ => [], assembly => make(assembly).Select(KeepContext).ToList());
+
+    /// <summary>Returns true if the constructor takes services that only the embedding application has. No code of the module runs.</summary>
+    /// <exception cref="ModuleLoadException">The type cannot be loaded.</exception>
+    public static bool NeedsApplication(CSharpCode code, ModuleServices services) => services.Application is not null && Load(code, services, assembly =>
     {
-        LoadContext? context = null;
+        var needsApplication = new ModuleConstructor(Find(assembly, code), code, services).NeedsApplication;
+        AssemblyLoadContext.GetLoadContext(assembly)!.Unload();
+        return needsApplication;
+    });
+
+    public static AssemblyLoadContext ContextOf(IModule module) => AssemblyLoadContext.GetLoadContext(ModuleInstances.TypeOf(module).Assembly)!;
+
+    /// <summary>Returns the public module types, sorted by name.</summary>
+    public static IEnumerable<Type> ModulesOf(Assembly assembly) => TypesOf(assembly).Where(type => type.IsAssignableTo(typeof(IModule)));
+
+    private static T Load<T>(CSharpCode code, ModuleServices services, Func<Assembly, T> use) =>
+        Load(code, services.Log, assembly => LibrariesOf(Find(assembly, code), code, services), use);
+
+    // A failure becomes a one-line ModuleLoadException.
+    private static T Load<T>(CSharpCode code, WorkerLog? log, Func<Assembly, List<string>> requiredBy, Func<Assembly, T> use)
+    {
+        ModuleLoadContext? context = null;
+        Action<string>? warn = log is null ? null : log.Hint;
         try
         {
-            context = new LoadContext(path);
-            var modules = make(context.Load());
-            foreach (var module in modules) Contexts.Add(module, context);
-            return modules;
+            using var files = new AssemblyFiles(code.File, code.Folder, code.IsDeployed, warn);
+            context = new ModuleLoadContext(files, [SharedLibraries.Core]);
+            var assembly = context.LoadMain();
+            var shared = new SharedLibraries(files).Select(requiredBy(assembly), warn);
+            if (!shared.SetEquals([SharedLibraries.Core]))
+            {
+                context.Unload();
+                context = new ModuleLoadContext(files, shared);
+                assembly = context.LoadMain();
+            }
+
+            foreach (var library in ChangedOwnLibraries(assembly, shared))
+                warn?.Invoke($"{library} differs from the copy that runs, which is the application's. To change that library, release the application");
+            return use(assembly);
         }
         catch (Exception problem)
         {
             if (context is not null) _ = RetiredCode.UnloadAsync(context, []);
             if (problem is ModuleLoadException) throw;
-            var cause = problem;
-            while (cause is TargetInvocationException or TypeInitializationException && cause.InnerException is { } inner) cause = inner;
-            // A constructor that validates its settings names the setting itself.
-            if (cause is ArgumentException && cause.Message.StartsWith("settings.", StringComparison.Ordinal))
-                throw ModuleLoadException.InSettings(cause.Message, cause);
-            throw new ModuleLoadException($"{path}: cannot load modules from this assembly: {cause.Message}", cause);
+            throw Explain(problem, code.File, context?.Files.NativeLibraries.FindStale() ?? []);
         }
     }
 
-    public static AssemblyLoadContext ContextOf(IModule module) => AssemblyLoadContext.GetLoadContext(HandlerModule.TypeOf(module).Assembly)!;
+    private static List<string> ChangedOwnLibraries(Assembly assembly, HashSet<string> shared) =>
+    [
+        .. from library in OwnCode.Of(assembly)
+           let name = Path.GetFileNameWithoutExtension(library.Key)
+           where shared.Contains(name) && $"{SharedLibraries.FindInNode(name)!.ManifestModule.ModuleVersionId}" != library.Value
+           select library.Key,
+    ];
 
-    /// <summary>Returns the public module types, sorted by name.</summary>
-    public static IEnumerable<Type> ModulesOf(Assembly assembly) => TypesOf(assembly, typeof(IModule));
-
-    private static IModule Construct(
-        Type type, string? settings, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>>? tables, bool isHandler, List<string>? unused)
+    private static ModuleLoadException Explain(Exception cause, string path, List<string> staleLibraries)
     {
-        if (type.GetConstructors() is not [{ } constructor] || constructor.GetParameters().Length > 1)
-            throw new ModuleLoadException($"{type} must have exactly one public constructor, with no parameters or with one parameter for its settings");
-        object[] arguments = [];
-        if (constructor.GetParameters() is [{ } parameter])
-            arguments = [Read(parameter.ParameterType, settings ?? "{}", tables ?? new Dictionary<string, IReadOnlyDictionary<string, string>>(), unused)];
-        else if (unused is not null) unused.AddRange(JsonNode.Parse(settings ?? "{}")!.AsObject().Select(setting => setting.Key));
-        else if (settings is not (null or "{}"))
-            throw ModuleLoadException.InSettings($"settings: {type} accepts no settings because its constructor has no parameter");
-        var created = constructor.Invoke(arguments);
-        return isHandler ? new HandlerModule((IBatchHandler)created) : (IModule)created;
+        while (cause is TargetInvocationException or TypeInitializationException && cause.InnerException is { } inner) cause = inner;
+        // A constructor that validates its settings names the setting itself.
+        if (cause is ArgumentException && cause.Message.StartsWith("settings.", StringComparison.Ordinal))
+            return ModuleLoadException.InSettings(cause.Message, cause);
+        var advice = staleLibraries.Count == 0 ? ""
+            : $" The node keeps another version of {string.Join(", ", staleLibraries)}. If that is the cause, disable the module and restart the nodes first";
+        return new ModuleLoadException($"{path}: cannot load modules from this assembly: {cause.Message}{ModuleErrors.CausesOf(cause)}{advice}", cause);
     }
 
-    private static IEnumerable<Type> TypesOf(Assembly assembly, Type contract) => assembly.GetExportedTypes()
-        .Where(type => type is { IsAbstract: false, ContainsGenericParameters: false } && contract.IsAssignableFrom(type))
-        .OrderBy(type => type.FullName, StringComparer.Ordinal);
+    private static List<string> LibrariesOf(Type type, CSharpCode code, ModuleServices services) =>
+        [.. ModuleConstructor.LibrariesOf(type, code, services.Application)];
 
-    private static Type Find(Assembly assembly, string path, string typeName, bool isHandler)
+    private static IModule Construct(Type type, CSharpCode code, ModuleServices services, List<string>? unused)
     {
-        var (contract, noun) = isHandler ? (typeof(IBatchHandler), "batch handler") : (typeof(IModule), "module");
-        var candidates = TypesOf(assembly, contract).ToList();
-        if (candidates.Find(candidate => candidate.FullName == typeName) is { } type) return type;
-        if (assembly.GetType(typeName) is { } other)
-        {
-            throw new ModuleLoadException(
-                $"{typeName} {(contract.IsAssignableFrom(other) ? "must be public and must not be abstract" : $"does not implement {contract.FullName}")}");
-        }
-
-        var names = candidates.ConvertAll(candidate => candidate.FullName!);
-        throw new ModuleLoadException(
-            $"{path} contains no type {typeName}{(names.Count == 0 ? $" and no other {noun}" : NearestName.Suggest(typeName, names))}");
+        using var output = ModuleScope.Enter(services.Log, station: null);
+        var adapt = AdapterOf(type, code);
+        var constructor = new ModuleConstructor(type, code, services);
+        var create = constructor.Bind(unused);
+        return KeepContext(constructor.NeedsScope ? ScopedModule.Create(services.Application!.Root, scope => adapt(create(scope))) : adapt(create(null)));
     }
 
-    private static object Read(Type type, string settings, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> tables, List<string>? unused)
+    private static Func<object, IModule> AdapterOf(Type type, CSharpCode code)
     {
-        try
-        {
-            var given = JsonNode.Parse(settings)!.AsObject();
-            var known = SettingsForm.GetTypeInfo(type).Properties.Select(property => property.Name).ToList();
-            // A type without properties, such as a dictionary, accepts every key.
-            var unknown = given.Select(field => field.Key).Where(name => known.Count > 0 && !known.Contains(name, StringComparer.OrdinalIgnoreCase)).ToList();
-            if (unknown is [var first, ..] && unused is null)
-                throw ModuleLoadException.InSettings($"settings.{first}: unknown setting{NearestName.Suggest(first, known)}");
-            unused?.AddRange(unknown);
-            foreach (var name in unknown) given.Remove(name);
-            foreach (var (name, table) in tables.Where(table => known.Contains(table.Key) && !given.ContainsKey(table.Key)))
-                given[name] = JsonSerializer.SerializeToNode(table);
-            return given.Deserialize(type, SettingsForm)!;
-        }
-        catch (JsonException wrong)
-        {
-            throw ModuleLoadException.InSettings($"settings{wrong.Path?.TrimStart('$')}: {wrong.Message}", wrong);
-        }
+        return instance => code.IsHandler ? new HandlerModule((IBatchHandler)instance) : (IModule)instance;
     }
 
-    /// <summary>
-    /// A collectible load context for one module assembly. Analytics.Actors.Core is shared with the host, so that both use the same IModule type.
-    /// Other dependencies are resolved from the assembly's folder, so two modules can use different versions of a library.
-    /// Files are read into memory instead of mapped, so that overwriting a file cannot break a running node.
-    /// </summary>
-    private sealed class LoadContext(string path) : AssemblyLoadContext(Path.GetFileNameWithoutExtension(path), isCollectible: true)
+    private static IModule KeepContext(IModule module)
     {
-        private readonly AssemblyDependencyResolver resolver = new(path);
+        Contexts.Add(module, ContextOf(module));
+        return module;
+    }
 
-        public Assembly Load() => Read(path);
+    private static IEnumerable<Type> TypesOf(Assembly assembly) => assembly.GetExportedTypes()
+        .Where(type => type is { IsAbstract: false, ContainsGenericParameters: false }).OrderBy(type => type.FullName, StringComparer.Ordinal);
 
-        protected override Assembly? Load(AssemblyName name) =>
-            name.Name == typeof(IModule).Assembly.GetName().Name || resolver.ResolveAssemblyToPath(name) is not { } found ? null : Read(found);
+    private static Type ContractOf(CSharpCode code) => code.IsHandler ? typeof(IBatchHandler) : typeof(IModule);
 
-        protected override nint LoadUnmanagedDll(string name) =>
-            resolver.ResolveUnmanagedDllToPath(name) is { } found ? LoadUnmanagedDllFromPath(found) : 0;
+    private static Type Find(Assembly assembly, CSharpCode code)
+    {
+        var types = TypesOf(assembly).ToList();
+        if (types.Find(candidate => candidate.FullName == code.TypeName) is { } type)
+            return IsCallable(type) ? type : throw new ModuleLoadException($"{type} does not implement {ContractOf(code)}");
+        if (assembly.GetType(code.TypeName) is not null)
+            throw new ModuleLoadException($"{code.TypeName} must be public and must not be abstract, static or generic");
+        var names = types.Where(IsCallable).Select(candidate => candidate.FullName!).ToList();
+        var advice = names.Count > 0 ? NearestName.Suggest(code.TypeName, names) : $" and no other {(code.IsHandler ? "batch handler" : "module")}";
+        throw new ModuleLoadException($"{code.File} contains no type {code.TypeName}{advice}");
 
-        private Assembly Read(string file)
-        {
-            using var code = new MemoryStream(File.ReadAllBytes(file));
-            var symbols = Path.ChangeExtension(file, ".pdb");
-            if (!File.Exists(symbols)) return LoadFromStream(code);
-            using var lines = new MemoryStream(File.ReadAllBytes(symbols));
-            return LoadFromStream(code, lines);
-        }
+        bool IsCallable(Type candidate) => candidate.IsAssignableTo(ContractOf(code));
     }
 }

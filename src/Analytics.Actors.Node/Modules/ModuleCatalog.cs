@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Node.Workers;
 
 namespace Analytics.Actors.Node.Modules;
 
@@ -60,7 +61,7 @@ public sealed class ModuleCatalog
                 nameof(module));
         if (modules.ContainsKey(module.Name) && !builtIn.Remove(module.Name))
             throw new ArgumentException(
-                $"Two modules are named \"{module.Name}\": {HandlerModule.TypeOf(modules[module.Name]).FullName} and {HandlerModule.TypeOf(module).FullName}.",
+                $"Two modules are named \"{module.Name}\": {ModuleInstances.TypeOf(modules[module.Name])} and {ModuleInstances.TypeOf(module)}.",
                 nameof(module));
         modules[module.Name] = module;
         return this;
@@ -74,7 +75,7 @@ public sealed class ModuleCatalog
     public static IReadOnlyList<IModule> LoadFrom(string assemblyPath)
     {
         var path = Path.GetFullPath(assemblyPath);
-        return ModuleAssembly.Load(path, assembly =>
+        return ModuleAssembly.LoadAll(path, assembly =>
         {
             var types = ModuleAssembly.ModulesOf(assembly).Where(type => type.GetConstructor(Type.EmptyTypes) is not null).ToList();
             if (types.Count == 0)

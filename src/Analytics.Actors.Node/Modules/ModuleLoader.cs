@@ -4,7 +4,9 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.LogEvents;
 using Analytics.Actors.Node.Modules.Archives;
+using Analytics.Actors.Node.Modules.Assemblies;
 using Analytics.Actors.Node.Modules.Isolation;
+using Analytics.Actors.Node.Modules.Services;
 using Analytics.Actors.Node.Workers;
 using Microsoft.Extensions.Logging;
 
@@ -37,6 +39,9 @@ internal sealed class ModuleLoader(
 
     /// <summary>True if C# code must survive in a child process before this process loads it.</summary>
     public bool Probes { get; init; }
+
+    /// <summary>What the constructors of C# modules receive.</summary>
+    public ModuleServices Services { get; init; } = ModuleServices.None;
 
     /// <summary>The unpacked archives. They are needed only for a pipeline with deployed code.</summary>
     public CodeCache? Archives { get; init; }
@@ -74,14 +79,17 @@ internal sealed class ModuleLoader(
         }
     }
 
+    /// <summary>Creates the log of a module that an application or a test provides.</summary>
+    public WorkerLog CreateLog(string module) => new(module, logger, warn, time);
+
     /// <summary>Checks that the modules of a pipeline can run on this node, by finding and loading their code.</summary>
     /// <param name="prepares">True if the pipeline is about to be applied. <see cref="Use"/> then runs the instances that have passed this check.</param>
     /// <returns>The modules that cannot be loaded, each with the reason.</returns>
     public async Task<IReadOnlyList<CodeProblem>> CheckAsync(PipelineConfiguration pipeline, bool prepares = false) =>
         (await LoadAllAsync(pipeline, prepares).ConfigureAwait(false)).Problems;
 
-    /// <summary>Does the work of <see cref="CheckAsync(PipelineConfiguration, bool)"/>, and also returns the versions of the loaded code.</summary>
-    public async Task<(IReadOnlyList<CodeProblem> Problems, IReadOnlyDictionary<string, string?> Versions)> LoadAllAsync(
+    /// <summary>Does the work of <see cref="CheckAsync(PipelineConfiguration, bool)"/>, and also returns the loaded code, which must not be called.</summary>
+    public async Task<(IReadOnlyList<CodeProblem> Problems, IReadOnlyDictionary<string, IModule?> Modules)> LoadAllAsync(
         PipelineConfiguration pipeline, bool prepares)
     {
         if (prepares) DiscardPrepared(_ => true);
@@ -98,7 +106,7 @@ internal sealed class ModuleLoader(
         }
 
         if (prepares && problems.Count > 0) DiscardPrepared(_ => true);
-        return (problems, loaded.ToDictionary(entry => entry.Key, entry => ModuleVersions.NewestOf(entry.Value.Module), StringComparer.Ordinal));
+        return (problems, loaded.ToDictionary(entry => entry.Key, entry => entry.Value.Module, StringComparer.Ordinal));
     }
 
     /// <summary>Loads a module and its batch handler again, from their files or their deployed archive. Both change only if both load.</summary>
@@ -296,28 +304,33 @@ internal sealed class ModuleLoader(
             return new PythonModule(module, python, limits, log, time);
         }
 
-        var csharp = new CSharpCode(file, module.Code.Name, settings, tables, files, ModuleVersions.Declaration(module))
+        var csharp = new CSharpCode(module.Name, file, module.Code.Name)
         {
+            Folder = folder, IsDeployed = folder == module.Code.DeployedFolder,
+            Settings = settings, Tables = tables, Files = files, Declaration = ModuleVersions.Declaration(module),
             IsHandler = module.HandlerOf is not null, IsVectorized = module.MaxStations > 0, SharesSettings = module.SharesSettings,
         };
-        if (!limits.IsRehearsal || !CSharpWorker.IsSupported) return await ConstructAsync(module, csharp, onWarning).ConfigureAwait(false);
+        var runsInWorker = limits.IsRehearsal && CSharpWorker.IsSupported && !ModuleAssembly.NeedsApplication(csharp, Services);
+        if (!runsInWorker) return await ConstructAsync(module, csharp, Services with { Log = log }, onWarning).ConfigureAwait(false);
         // As in the node, all calls share one instance.
         var threads = limits.Processes * limits.Threads;
         return new WorkerModule(module, workers => CSharpWorker.Start(csharp, threads, workers), new WorkerLimits(1, threads), log, time);
     }
 
-    private async Task<RenewableModule> ConstructAsync(ModuleConfiguration module, CSharpCode csharp, Action<string> onWarning)
+    private async Task<RenewableModule> ConstructAsync(ModuleConfiguration module, CSharpCode csharp, ModuleServices services, Action<string> onWarning)
     {
         Task<VersionedModule>? creation = null;
         try
         {
             if (Probes && CSharpWorker.IsSupported) await CSharpWorker.ProbeAsync(csharp, time).ConfigureAwait(false);
             // A constructor that hangs cannot be stopped, so it gets a thread that can be abandoned.
-            creation = Task.Factory.StartNew(() => ModuleVersions.Create(csharp), default, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            creation = Task.Factory.StartNew(() => ModuleVersions.Create(csharp, services), default, TaskCreationOptions.LongRunning, TaskScheduler.Default);
             var first = await creation.WaitAsync(WorkerGroup.StartLimit, time).ConfigureAwait(false);
             BackgroundExceptions.Catch(ModuleAssembly.ContextOf(first.Code), RenewableModule.Reporter(module.Name, onWarning, "in its background work"));
-            var type = HandlerModule.TypeOf(first.Code);
-            return new RenewableModule(first, () => ModuleVersions.Create(csharp, type), TimeSpan.FromMilliseconds(module.CallTimeoutMs), onWarning, time);
+            var type = ModuleInstances.TypeOf(first.Code);
+            if (StaleLibraries.Describe(module.Name, first) is { } stale) onWarning(stale);
+            var callTimeout = TimeSpan.FromMilliseconds(module.CallTimeoutMs);
+            return new RenewableModule(first, () => ModuleVersions.Create(csharp, services, type), callTimeout, onWarning, time);
         }
         catch (TimeoutException)
         {

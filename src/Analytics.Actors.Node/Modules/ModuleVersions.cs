@@ -3,6 +3,8 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Node.Modules.Assemblies;
+using Analytics.Actors.Node.Modules.Services;
 using Analytics.Actors.Node.Workers;
 
 namespace Analytics.Actors.Node.Modules;
@@ -21,12 +23,11 @@ internal static class ModuleVersions
     /// <summary>Creates a C# module that has a declaration in the pipeline, and gives it a version.</summary>
     /// <param name="loaded">The type of an earlier instance, or null to load the assembly.</param>
     /// <exception cref="ModuleLoadException">The code cannot be loaded, or a file cannot be read or has changed meanwhile.</exception>
-    public static VersionedModule Create(CSharpCode code, Type? loaded = null)
+    public static VersionedModule Create(CSharpCode code, ModuleServices services, Type? loaded = null)
     {
         var hashes = HashFiles(code.Files);
         List<string>? unused = code.SharesSettings ? [] : null;
-        var module = loaded is null ? ModuleAssembly.Create(code.File, code.TypeName, code.Settings, code.Tables, code.IsHandler, unused)
-            : ModuleAssembly.CreateAgain(loaded, code.Settings, code.Tables, code.IsHandler, unused);
+        var module = loaded is null ? ModuleAssembly.Create(code, services, unused) : ModuleAssembly.CreateAgain(loaded, code, services, unused);
         try
         {
             if (VectorizedCode.Mismatch(code.IsVectorized, module) is { } mismatch) throw new ModuleLoadException(mismatch);
@@ -35,19 +36,19 @@ internal static class ModuleVersions
         }
         catch (ModuleLoadException)
         {
-            _ = loaded is null ? RetiredCode.UnloadAsync([module]) : RetiredCode.DisposeAsync(module, null);
+            _ = loaded is null ? RetiredCode.UnloadAsync([module], log: services.Log) : RetiredCode.DisposeAsync(module, null, services.Log);
             throw;
         }
 
-        return new VersionedModule(module, Hash([CodeOf(module), code.Declaration, .. hashes.Select(file => $"{file.Name} {file.Hash}")]))
+        return new VersionedModule(module, Hash([.. CodeOf(module), code.Declaration, .. hashes.Select(file => $"{file.Name} {file.Hash}")]), services.Log)
         {
             UnusedSettings = unused ?? [],
         };
     }
 
     /// <summary>Returns a module whose results have a version. A module that the application provides gets the version of its assembly.</summary>
-    public static IModule WithVersion(IModule module) =>
-        module is IVersionedModule or SampleModule or MissingModule or IExecutorModule ? module : new VersionedModule(module, Hash([CodeOf(module)]));
+    public static IModule WithVersion(IModule module, WorkerLog? log = null) =>
+        module is IVersionedModule or SampleModule or MissingModule or IExecutorModule ? module : new VersionedModule(module, Hash(CodeOf(module)), log);
 
     /// <summary>Returns the versions in which a module currently runs. Empty if the module is not loaded.</summary>
     public static IReadOnlyList<string> Of(IModule? module) => module switch
@@ -62,7 +63,11 @@ internal static class ModuleVersions
     public static string? NewestOf(IModule? module) => module is WorkerModule worker ? worker.Workers.Status.Version : Of(module).SingleOrDefault();
 
     // The compiler derives the module version id from the assembly's content. It identifies the loaded code, even if the file has been replaced.
-    private static string CodeOf(IModule module) => $"{HandlerModule.TypeOf(module).Module.ModuleVersionId} {HandlerModule.TypeOf(module)}";
+    private static IEnumerable<string> CodeOf(IModule module)
+    {
+        var type = ModuleInstances.TypeOf(module);
+        return [$"{type.Module.ModuleVersionId} {type}", .. OwnCode.Of(type.Assembly).Select(library => $"{library.Key} {library.Value}")];
+    }
 
     private static string Hash(IEnumerable<string> parts) =>
         Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\0', parts))))[..Length];
@@ -90,25 +95,4 @@ internal static class ModuleVersions
         JsonArray items => new JsonArray([.. items.Select(Sorted)]),
         _ => node?.DeepClone(),
     };
-}
-
-/// <summary>Adds a version to every result of a C# module.</summary>
-internal sealed class VersionedModule(IModule module, string version) : IVersionedModule
-{
-    public IModule Code => module;
-
-    public string Name => module.Name;
-
-    public string Version => version;
-
-    /// <summary>The keys of the settings that the module does not declare.</summary>
-    public IReadOnlyList<string> UnusedSettings { get; init; } = [];
-
-    public ValueTask<ModuleResult> CallAsync(ModuleInput input, CancellationToken cancellation)
-    {
-        var result = module.CallAsync(input, cancellation);
-        return result.IsCompletedSuccessfully ? new(result.Result with { Version = version }) : AwaitAsync(result);
-    }
-
-    private async ValueTask<ModuleResult> AwaitAsync(ValueTask<ModuleResult> result) => await result.ConfigureAwait(false) with { Version = version };
 }

@@ -28,6 +28,7 @@ internal sealed class RenewableModule(VersionedModule first, Func<VersionedModul
     public string Name => current.Name;
     public IModule Code => current.Code;
     public string Version => current.Version;
+    public WorkerLog? Log => current.Log;
     public IReadOnlyList<string> UnusedSettings => current.UnusedSettings;
 
     public async ValueTask<ModuleResult> CallAsync(ModuleInput input, CancellationToken cancellation)
@@ -139,7 +140,7 @@ internal sealed class RenewableModule(VersionedModule first, Func<VersionedModul
         await idle.Task.WaitAsync(callTimeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         lock (gate)
             if (idle.Task.IsCompleted || !replaced.Remove(unused)) return;
-        await RetiredCode.DisposeAsync(unused.Code, Reporter(Name, warn)).ConfigureAwait(false);
+        await RetiredCode.DisposeAsync(unused.Code, Reporter(Name, warn), Log).ConfigureAwait(false);
     }
 
     private async Task UnloadAsync()
@@ -148,7 +149,7 @@ internal sealed class RenewableModule(VersionedModule first, Func<VersionedModul
         await idle.Task.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         List<IModule> instances;
         lock (gate) instances = [.. replaced.Union([current, candidate ?? current]).Select(instance => instance.Code)];
-        await RetiredCode.UnloadAsync(instances, Reporter(Name, warn)).ConfigureAwait(false);
+        await RetiredCode.UnloadAsync(instances, Reporter(Name, warn), Log).ConfigureAwait(false);
     }
 
     /// <summary>The delegate lives as long as the load context, so a reference to an instance would prevent the unloading.</summary>

@@ -3,6 +3,8 @@ using System.Reflection.Metadata;
 using System.Runtime.Loader;
 using System.Text.Json;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Node.Workers.Output;
 
 namespace Analytics.Actors.Node.Modules;
 
@@ -14,32 +16,33 @@ internal static class RetiredCode
     private static readonly TimeSpan CollectionPause = TimeSpan.FromMilliseconds(250);
     private static long collections;
 
-    public static Task DisposeAsync(IModule module, Action<Exception>? report) => ((module as HandlerModule)?.Handler ?? (object)module) switch
+    public static Task DisposeAsync(IModule module, Action<Exception>? report, WorkerLog? log = null) => ModuleInstances.InstanceOf(module) switch
     {
-        IAsyncDisposable instance => RunAsync(() => instance.DisposeAsync().AsTask().GetAwaiter().GetResult(), report),
-        IDisposable instance => RunAsync(instance.Dispose, report),
+        IAsyncDisposable instance => RunAsync(() => instance.DisposeAsync().AsTask().GetAwaiter().GetResult(), report, log),
+        IDisposable instance => RunAsync(instance.Dispose, report, log),
         _ => Task.CompletedTask,
     };
 
     /// <summary>Disposes the remaining instances of a type, of which there is at least one, and unloads its assemblies.</summary>
-    public static Task UnloadAsync(IReadOnlyList<IModule> instances, Action<Exception>? report = null) =>
-        UnloadAsync(ModuleAssembly.ContextOf(instances[0]), instances, report);
+    public static Task UnloadAsync(IReadOnlyList<IModule> instances, Action<Exception>? report = null, WorkerLog? log = null) =>
+        UnloadAsync(ModuleAssembly.ContextOf(instances[0]), instances, report, log);
 
-    public static async Task UnloadAsync(AssemblyLoadContext context, IReadOnlyList<IModule> instances, Action<Exception>? report = null)
+    public static async Task UnloadAsync(AssemblyLoadContext context, IReadOnlyList<IModule> instances, Action<Exception>? report = null, WorkerLog? log = null)
     {
         BackgroundExceptions.Catch(context, report);
-        await Task.WhenAll(instances.Select(instance => DisposeAsync(instance, report))).ConfigureAwait(false);
-        await RunAsync(context.Unload, report).ConfigureAwait(false);
+        await Task.WhenAll(instances.Select(instance => DisposeAsync(instance, report, log))).ConfigureAwait(false);
+        await RunAsync(context.Unload, report, log).ConfigureAwait(false);
         // The serializer caches every type that it has seen, such as settings and states. Only its handler for hot reload clears that cache.
         foreach (var handler in typeof(JsonSerializer).Assembly.GetCustomAttributes<MetadataUpdateHandlerAttribute>())
             handler.HandlerType.GetMethod("ClearCache", BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic)?.Invoke(null, [null]);
         _ = CollectAsync(new WeakReference(context, trackResurrection: true));
     }
 
-    private static async Task RunAsync(Action cleanup, Action<Exception>? report)
+    private static async Task RunAsync(Action cleanup, Action<Exception>? report, WorkerLog? log)
     {
         try
         {
+            using var output = ModuleScope.Enter(log, station: null);
             await Task.Factory.StartNew(cleanup, default, TaskCreationOptions.LongRunning, TaskScheduler.Default).ConfigureAwait(false);
         }
         catch (Exception failure)

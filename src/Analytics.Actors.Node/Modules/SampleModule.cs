@@ -1,6 +1,7 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Modules.Services;
 
 namespace Analytics.Actors.Node.Modules;
 
@@ -15,7 +16,8 @@ internal sealed class SampleModule(string name, string type, IReadOnlyDictionary
     private readonly Lazy<IModule> module = new(() =>
     {
         var code = new ModuleCode(ModuleLanguage.CSharp, AssemblyFile, $"Analytics.Actors.Samples.{type}");
-        return ModuleVersions.WithVersion(ModuleAssembly.Create(CodeFinder.FindFile(code, new CodeOptions()).File, code.Name, null, codeTables));
+        var found = new CSharpCode(name, CodeFinder.FindFile(code, new CodeOptions()).File, code.Name);
+        return ModuleVersions.WithVersion(ModuleAssembly.Create(found with { Tables = codeTables ?? found.Tables }, ModuleServices.None));
     });
 
     public string Name => name;

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Analytics.Actors.Node.Workers;
 
-/// <summary>Information that the results or states of a Python module lose as JSON. See analytics_actors/losses.py.</summary>
+/// <summary>Information that the results or states of a module lose as JSON. For Python, see analytics_actors/losses.py.</summary>
 /// <param name="Id">Equal for the findings of all processes and versions that have the same cause.</param>
 internal sealed record ConversionLoss(string Id, string Text)
 {
@@ -14,6 +14,8 @@ internal sealed record ConversionLoss(string Id, string Text)
     {
         if (text.StartsWith(Prefix, StringComparison.Ordinal)) warn(text);
     };
+
+    public static byte[] PayloadOf(string place, string description) => Encoding.UTF8.GetBytes($"value\n{place.ReplaceLineEndings(" ")}\n{description}");
 
     /// <param name="payload">Three lines: the kind, the place and the description.</param>
     public static ConversionLoss Parse(string module, byte[] payload)

@@ -6,15 +6,31 @@ namespace Analytics.Actors.Node.Workers;
 /// <summary>Formats an exception from a C# module as one line with its source location, in the same form as errors of Python modules.</summary>
 internal static class ModuleErrors
 {
+    private const int CausesMax = 4;
+
     public static CallOutcome Outcome(Exception failure, IModule? code = null) =>
         new(CallOutcomeKind.Error, default, Describe(failure)) { IsUnloadable = code is IUnloadableModule };
 
-    private static string Describe(Exception failure) => failure switch
+    /// <summary>Describes the exception and its inner exceptions.</summary>
+    public static string Describe(Exception failure) => failure switch
     {
         AggregateException { InnerException: { } inner } => Describe(inner),
         ModuleCallException callError => callError.Message,
-        _ => $"{failure.GetType().Name}: {failure.Message}{Place(failure)}",
+        _ => $"{Line(failure)}{CausesOf(failure)}",
     };
+
+    /// <summary>Returns a suffix with the inner exceptions. Of a long chain, it has the innermost ones.</summary>
+    public static string CausesOf(Exception failure) => string.Concat(ChainOf(failure).Skip(1).TakeLast(CausesMax).Select(cause => $" ---> {Line(cause)}"));
+
+    /// <summary>Is equal for exceptions that differ only in their messages, which often name a station.</summary>
+    public static string KindOf(Exception failure) => string.Join(' ', ChainOf(failure).Select(one => $"{one.GetType()}{Place(one)}"));
+
+    private static IEnumerable<Exception> ChainOf(Exception failure)
+    {
+        for (var next = failure; next is not null; next = next.InnerException) yield return next;
+    }
+
+    private static string Line(Exception failure) => $"{failure.GetType().Name}: {failure.Message}{Place(failure)}";
 
     // Returns the innermost source line in the user's code, or an empty string if there are no symbols.
     private static string Place(Exception failure)

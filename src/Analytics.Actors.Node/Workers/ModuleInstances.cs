@@ -19,8 +19,25 @@ internal interface IInstanceSource
     void Returned(IModule instance, bool isSuccess);
 }
 
+/// <summary>Adapts a user's class to <see cref="IModule"/>.</summary>
+internal interface IModuleAdapter : IModule
+{
+    Type UserType { get; }
+
+    /// <summary>The object to dispose when the code is replaced. Null if each call has its own.</summary>
+    object? Instance { get; }
+}
+
 internal static class ModuleInstances
 {
+    /// <summary>Returns the type that a user wrote, for versions and messages.</summary>
+    public static Type TypeOf(IModule module) => (module as IModuleAdapter)?.UserType ?? module.GetType();
+
+    /// <inheritdoc cref="IModuleAdapter.Instance"/>
+    public static object? InstanceOf(IModule module) => module is IModuleAdapter adapter ? adapter.Instance : module;
+
+    public static WorkerLog? LogOf(IModule? module) => (module as WorkerModule)?.Log ?? (module as IVersionedModule)?.Log;
+
     /// <summary>Returns true if both are the same instance, apart from the wrapper that adds the version.</summary>
     public static bool AreSame(IModule? one, IModule? other) =>
         ReferenceEquals(one, other) || ReferenceEquals((one as IVersionedModule)?.Code ?? one, (other as IVersionedModule)?.Code ?? other);

@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Node.Workers.Output;
 
 namespace Analytics.Actors.Node.Workers;
 
@@ -8,6 +9,9 @@ internal interface IVersionedModule : IModule
     IModule Code { get; }
 
     string Version { get; }
+
+    /// <summary>Receives the output, the exceptions and the losses of the calls.</summary>
+    WorkerLog? Log { get; }
 }
 
 /// <summary>Checks and calls vectorized C# modules.</summary>
@@ -17,9 +21,9 @@ internal static class VectorizedCode
     public static string? Mismatch(bool isVectorized, IModule module) => (isVectorized, Unwrap(module)) switch
     {
         (true, not VectorizedModule and var code) =>
-            $"the pipeline declares the module as \"vectorized\", but {code.GetType().Name} takes one station per call. "
+            $"the pipeline declares the module as \"vectorized\", but {ModuleInstances.TypeOf(code).Name} takes one station per call. "
             + $"Derive the class from {typeof(VectorizedModule).FullName}, or remove \"vectorized\"",
-        (false, VectorizedModule code) => $"{code.GetType().Name} is a vectorized module. Add \"vectorized\": true to the module in the pipeline",
+        (false, VectorizedModule code) => $"{ModuleInstances.TypeOf(code).Name} is a vectorized module. Add \"vectorized\": true to the module in the pipeline",
         _ => null,
     };
 
@@ -29,10 +33,23 @@ internal static class VectorizedCode
         if (module is null) return Array.ConvertAll(inputs, _ => CallOutcome.WithoutCode);
         if (Unwrap(module) is not VectorizedModule code) return await CallEachAsync(module, inputs, cancellation).ConfigureAwait(false);
         var version = (module as IVersionedModule)?.Version;
-        var outcomes = await code.CallCheckedAsync(inputs, cancellation).ConfigureAwait(false);
+        using var scope = ModuleScope.Enter((module as IVersionedModule)?.Log, inputs is [var only] ? only.Station : null);
+        StationOutcomes outcomes;
+        try
+        {
+            outcomes = await code.CallCheckedAsync(inputs, cancellation).ConfigureAwait(false);
+        }
+        catch (Exception failure) when (!cancellation.IsCancellationRequested)
+        {
+            scope?.Raised(failure);
+            throw;
+        }
+
         return Array.ConvertAll(inputs, input =>
         {
             var (result, failure) = outcomes.Find(input.Station);
+            if (failure is null) scope?.Returned(result);
+            else scope?.Raised(failure);
             return failure is null ? CallOutcome.Of(result with { Version = version }) : ModuleErrors.Outcome(failure, module);
         });
     }

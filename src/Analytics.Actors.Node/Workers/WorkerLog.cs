@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Analytics.Actors.Node.Workers;
 
-/// <summary>Logs the events of one module's workers, and reports those that need attention as node problems.</summary>
+/// <summary>Logs the events of one module's workers or instances, and reports those that need attention as node problems.</summary>
 /// <param name="warn">Receives the warnings for operators.</param>
 internal sealed class WorkerLog(string module, ILogger logger, Action<string> warn, TimeProvider time)
 {
@@ -17,6 +17,7 @@ internal sealed class WorkerLog(string module, ILogger logger, Action<string> wa
     private readonly Lock gate = new();
     private readonly HashSet<string> logged = new(StringComparer.Ordinal);
     private readonly OrderedDictionary<string, ConversionLoss> losses = new(StringComparer.Ordinal);
+    private readonly SortedSet<string> hints = new(StringComparer.Ordinal);
     private long spanBegan;
     private int lines;
     private readonly Dictionary<string, (long At, string Text)> notes = new(StringComparer.Ordinal);
@@ -34,12 +35,20 @@ internal sealed class WorkerLog(string module, ILogger logger, Action<string> wa
         }
     }
 
+    /// <summary>Receives the payload of each new loss, so that a worker process can pass it on.</summary>
+    public Action<byte[]>? OnLoss { get; init; }
+
     /// <summary>Describes the first unexpected exit of a process, or is null.</summary>
     public string? FirstDeath { get; private set; }
 
     public IReadOnlyList<ConversionLoss> Losses
     {
         get { lock (gate) return [.. losses.Values]; }
+    }
+
+    public IReadOnlyList<string> Hints
+    {
+        get { lock (gate) return [.. hints]; }
     }
 
     /// <summary>Warns once, however many processes report the loss.</summary>
@@ -49,6 +58,7 @@ internal sealed class WorkerLog(string module, ILogger logger, Action<string> wa
         lock (gate)
             if (losses.Count == MaxLosses || !losses.TryAdd(loss.Id, loss)) return;
         warn(loss.Text);
+        OnLoss?.Invoke(payload);
     }
 
     /// <param name="previous">The code of the module's previous process, or null for its first process.</param>
@@ -57,7 +67,7 @@ internal sealed class WorkerLog(string module, ILogger logger, Action<string> wa
         logger.ModuleLoaded(module, code.Label is null ? code.Version : $"{code.Version} ({code.Label})", code.Python, process);
         if (previous is null)
         {
-            foreach (var hint in code.Hints ?? []) Note(hint, true, $"In module {module}, {hint}.");
+            foreach (var hint in code.Hints ?? []) Hint(hint);
         }
         else if (previous.Version != code.Version)
         {
@@ -65,6 +75,15 @@ internal sealed class WorkerLog(string module, ILogger logger, Action<string> wa
                 $"Worker process {process} of module {module} loaded version {code.Version} instead of {previous.Version}, because files have changed. "
                 + $"To run one version in all processes, run: analytics modules reload {module}");
         }
+    }
+
+    /// <summary>Warns once of a probable mistake that does not prevent the code from running.</summary>
+    public void Hint(string hint)
+    {
+        var text = $"In module {module}, {hint}.";
+        lock (gate)
+            if (!hints.Add(text)) return;
+        Note(hint, true, text);
     }
 
     public void CannotGrow(string reason) =>
@@ -78,8 +97,14 @@ internal sealed class WorkerLog(string module, ILogger logger, Action<string> wa
         var end = text.IndexOf('\n', StringComparison.Ordinal);
         if (end < 0) return text;
         var line = text[..end];
-        if (IsNew(line)) logger.ModuleRaised(module, text[(end + 1)..].TrimEnd());
+        Raised(line, () => text[(end + 1)..].TrimEnd());
         return line;
+    }
+
+    /// <summary>Logs the details of each kind of error once per rate-limit period.</summary>
+    public void Raised(string kind, Func<string> details)
+    {
+        if (IsNew(kind)) logger.ModuleRaised(module, details());
     }
 
     public void Died(int process, string how, int running)
@@ -114,7 +139,7 @@ internal sealed class WorkerLog(string module, ILogger logger, Action<string> wa
         Note("forks", false,
             $"Module {module} forks in worker process {process}. Its child processes handle no calls and stop with their worker.");
 
-    public void Printed(int process, string line)
+    public void Printed(int process, string line, string? station = null)
     {
         lock (gate)
         {
@@ -122,7 +147,8 @@ internal sealed class WorkerLog(string module, ILogger logger, Action<string> wa
             if (++lines > MaxLines) return;
         }
 
-        logger.ModuleOutput(module, process, line);
+        if (station is null) logger.ModuleOutput(module, process, line);
+        else logger.ModuleOutputOfStation(module, station, line);
         Note("prints", null, $"Module {module} prints output. Read it with \"analytics log tail\" (event ModuleOutput).");
     }
 

@@ -2,6 +2,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Modules.Archives;
+using Analytics.Actors.Node.Modules.Assemblies;
 
 namespace Analytics.Actors.Tool.Authoring;
 
@@ -21,15 +22,23 @@ internal sealed class DeployedFiles
 
     private readonly Dictionary<string, FileInfo> files = new(StringComparer.Ordinal);
     private readonly Action<string>? omit;
+    private readonly string[] platforms;
 
-    private DeployedFiles(Action<string>? omit) => this.omit = omit;
+    private DeployedFiles(Action<string>? omit, string? platform)
+    {
+        this.omit = omit;
+        // A node that joins later gets the same archive, and may have the other architecture.
+        platforms = ["linux-x64", "linux-arm64", platform ?? Platforms.Current];
+    }
 
     /// <summary>Returns the files by their paths in the archive.</summary>
     /// <param name="omit">Receives the hidden files and folders that the code might read.</param>
+    /// <param name="platform">The platform of a running node, if it is known.</param>
     /// <exception cref="BadArgumentsException">A file is missing or cannot be uploaded.</exception>
-    public static IReadOnlyDictionary<string, FileInfo> Of(PipelineConfiguration pipeline, CodeOptions options, Action<string>? omit = null)
+    public static IReadOnlyDictionary<string, FileInfo> Of(
+        PipelineConfiguration pipeline, CodeOptions options, Action<string>? omit = null, string? platform = null)
     {
-        var selected = new DeployedFiles(omit);
+        var selected = new DeployedFiles(omit, platform);
         HashSet<string> folders = [];
         // A disabled module may be enabled later by "config apply".
         var modules = pipeline.Modules.Values.SelectMany(module => new[] { module, module.Handler }).Where(module => module?.Code is not null);
@@ -63,6 +72,8 @@ internal sealed class DeployedFiles
 
     private static string NameOf(string root, string path) => Path.GetRelativePath(root, path).Replace(Path.DirectorySeparatorChar, '/');
 
+    private bool IsForOtherPlatform(DirectoryInfo folder) => Platforms.IsForeign(folder, platforms) && folder.Parent!.Parent!.EnumerateFiles("*.dll").Any();
+
     private void AddBuildOutput(string root, string assembly)
     {
         var output = Directory.GetParent(assembly)!;
@@ -79,7 +90,7 @@ internal sealed class DeployedFiles
             else if (entry.LinkTarget is not null)
                 throw new BadArgumentsException($"Cannot deploy {entry.FullName}, because it is a link. Replace it with a copy, or move it out of the folder.");
             else if (entry is FileInfo file) Add(NameOf(root, file.FullName), file);
-            else if (!IsBuildOutput((DirectoryInfo)entry)) AddFolder(root, (DirectoryInfo)entry);
+            else if (entry is DirectoryInfo inner && !IsBuildOutput(inner) && !IsForOtherPlatform(inner)) AddFolder(root, inner);
         }
     }
 

@@ -5,6 +5,7 @@ using System.Globalization;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Configuration.PipelineTables;
+using Analytics.Actors.Node.Workers.Output;
 using Analytics.Actors.Tool.Cli.Administration;
 using Analytics.Actors.Tool.Cli.Authoring;
 using Analytics.Actors.Tool.Cli.Offline;
@@ -32,6 +33,7 @@ internal static class CommandRoot
     public static async Task<int> RunAsync(string[] args, WorkshopCommands? workshop = null)
     {
         if (workshop is null && WorkshopTool.Forward(args) is { } exitCode) return exitCode;
+        ModuleConsole.Install();
         using var signals = new StopSignals(ignoresInterrupts: args.Contains(SelfLauncher.UntilInputEnds));
         return await RunAsync(args, CliContext.Default, Console.Out, Console.Error, signals.Stop, workshop).ConfigureAwait(false);
     }

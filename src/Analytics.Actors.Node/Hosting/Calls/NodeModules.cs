@@ -6,6 +6,7 @@ using Analytics.Actors.Node.LogEvents;
 using Analytics.Actors.Node.Metrics;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Modules.Archives;
+using Analytics.Actors.Node.Modules.Assemblies;
 using Analytics.Actors.Node.Workers;
 using Microsoft.Extensions.Logging;
 
@@ -26,6 +27,9 @@ internal sealed record VersionChange(string Module, string? From, string To)
 internal sealed record CodeCheck(IReadOnlyList<CodeProblem> Problems, IReadOnlyList<VersionChange> Versions)
 {
     public static readonly CodeCheck Empty = new([], []);
+
+    /// <summary>The native libraries of the code that the node uses only after a restart.</summary>
+    public IReadOnlyList<string> StaleLibraries { get; init; } = [];
 }
 
 /// <summary>Holds the loaded code of the modules in a node's pipeline.</summary>
@@ -40,6 +44,10 @@ internal sealed class NodeModules(ModuleLoader loader, CodeCache archives, NodeD
     /// <summary>Returns whether the node has the module's code.</summary>
     public bool IsInstalled(string module) =>
         all.TryGetValue(module, out var code) ? code is not MissingModule : dependencies.Modules.ContainsKey(module);
+
+    /// <summary>Returns whether the code comes from the application that embeds the node.</summary>
+    public bool IsRegistered(ModuleConfiguration module) =>
+        module.Code is null && dependencies.Application is not null && dependencies.Modules.GetValueOrDefault(module.Name) is not (null or SampleModule);
 
     /// <summary>Returns the version of a module that has declared code, joined with that of its batch handler. Null if there is none.</summary>
     public string? VersionOf(string module) => Join(pipeline?.Modules.GetValueOrDefault(module), name => ModuleVersions.NewestOf(all.GetValueOrDefault(name)));
@@ -59,8 +67,9 @@ internal sealed class NodeModules(ModuleLoader loader, CodeCache archives, NodeD
         [.. of.Modules.Values.Where(module => module is { Enabled: true, Code: null } && !IsInstalled(module.Name)).Select(module => module.Name)];
 
     /// <summary>Returns the built-in modules and those that the application has registered.</summary>
-    public Dictionary<string, IModule> InstalledFor(PipelineConfiguration of) => (dependencies.ModulesOf?.Invoke(of) ?? dependencies.Modules)
-        .ToDictionary(entry => entry.Key, entry => ModuleVersions.WithVersion(entry.Value), StringComparer.Ordinal);
+    public Dictionary<string, IModule> InstalledFor(PipelineConfiguration of, Func<string, WorkerLog> logOf) =>
+        (dependencies.ModulesOf?.Invoke(of) ?? dependencies.Modules)
+        .ToDictionary(entry => entry.Key, entry => ModuleVersions.WithVersion(entry.Value, logOf(entry.Key)), StringComparer.Ordinal);
 
     /// <summary>Returns the problems of the modules and batch handlers that declare no code.</summary>
     public List<CodeProblem> CheckInstalled(PipelineConfiguration of) =>
@@ -75,7 +84,7 @@ internal sealed class NodeModules(ModuleLoader loader, CodeCache archives, NodeD
     /// </summary>
     public IReadOnlyDictionary<string, IModule> Use(PipelineConfiguration next)
     {
-        var found = InstalledFor(next);
+        var found = InstalledFor(next, loader.CreateLog);
         // A new instance would count as new code.
         var hasSameTables = pipeline is not null && ModuleLoader.IsSame(pipeline.CodeTables, next.CodeTables);
         foreach (var (name, builtIn) in all)
@@ -101,10 +110,13 @@ internal sealed class NodeModules(ModuleLoader loader, CodeCache archives, NodeD
         return new CodeCheck([.. loaded.Problems, .. problems],
         [
             .. from module in given.Modules.Values
-               let next = Join(module, loaded.Versions.GetValueOrDefault)
+               let next = Join(module, name => ModuleVersions.NewestOf(loaded.Modules.GetValueOrDefault(name)))
                where next is not null
                select new VersionChange(module.Name, RunningVersionOf(module.Name), next),
-        ]);
+        ])
+        {
+            StaleLibraries = [.. loaded.Modules.Values.SelectMany(StaleLibraries.Of).Distinct()],
+        };
     }
 
     /// <summary>Removes unused copies of deployed code, and loads the modules whose code could not be unpacked before.</summary>

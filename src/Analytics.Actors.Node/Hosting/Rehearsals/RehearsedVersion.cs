@@ -5,6 +5,7 @@ using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
 using Analytics.Actors.Node.Modules;
+using Analytics.Actors.Node.Modules.Services;
 using Analytics.Actors.Node.Workers;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -51,6 +52,7 @@ internal sealed class RehearsedVersion : IRehearsedVersion, IAsyncDisposable
         loader = new ModuleLoader(node.Options.Code, LimitsOf, NullLogger.Instance, _ => { }, node.Dependencies.Time)
         {
             Archives = node.Archives,
+            Services = ModuleServices.None with { Application = node.Dependencies.Application },
             SourcesOf = name => isRunning ? (node.Modules.All.GetValueOrDefault(name) as PythonModule)?.Workers.Code?.Sources : null,
         };
         pool = new ModulePool(code, node.Options.Pools, (_, _) => { });
@@ -66,7 +68,7 @@ internal sealed class RehearsedVersion : IRehearsedVersion, IAsyncDisposable
         from library in (code.GetValueOrDefault(module) as PythonModule)?.Workers.Code?.Libraries ?? []
         select new LibraryVersion(node.Options.NodeId, module, library.Key, library.Value);
 
-    public IEnumerable<ConversionLoss> Losses => code.Values.OfType<WorkerModule>().SelectMany(module => module.Log.Losses);
+    public IEnumerable<ConversionLoss> Losses => code.Values.SelectMany(module => ModuleInstances.LogOf(module)?.Losses ?? []);
 
     /// <summary>The C# modules whose process has died. That process would have been the node.</summary>
     public List<CodeProblem> Crashes =>
@@ -89,7 +91,7 @@ internal sealed class RehearsedVersion : IRehearsedVersion, IAsyncDisposable
         await node.Archives.FetchAsync(pipeline.Deployment, cancellation).ConfigureAwait(false);
         // The constructor of a C# module can block.
         var loaded = await Task.Run(() => loader.Use(pipeline with { Modules = declared }), cancellation).ConfigureAwait(false);
-        code = node.Modules.InstalledFor(pipeline);
+        code = node.Modules.InstalledFor(pipeline, loader.CreateLog);
         List<CodeProblem> problems = [];
         foreach (var (name, module) in loaded)
         {

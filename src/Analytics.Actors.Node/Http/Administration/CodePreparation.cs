@@ -14,7 +14,13 @@ namespace Analytics.Actors.Node.Http.Administration;
 /// <param name="Loaded">The nodes that have loaded the code.</param>
 /// <param name="Absent">The nodes that are down or starting. They get the code from the store.</param>
 internal sealed record PreparedNodes(
-    IReadOnlyList<string> Loaded, IReadOnlyList<string> Absent, IReadOnlyList<PlannedChange> Refused, IReadOnlyList<VersionChange> Versions);
+    IReadOnlyList<string> Loaded, IReadOnlyList<string> Absent, IReadOnlyList<PlannedChange> Refused, IReadOnlyList<VersionChange> Versions)
+{
+    public IReadOnlyList<NeededRestart> Restarts { get; init; } = [];
+}
+
+/// <summary>A node that keeps other versions of these native libraries until it restarts.</summary>
+internal sealed record NeededRestart(string Node, IReadOnlyList<string> Libraries);
 
 /// <summary>Makes every running node with the role <c>shard</c> load the code of a candidate.</summary>
 internal sealed class CodePreparation(IClusterAccess node, NodePeers peers, DeploymentService deployments)
@@ -42,11 +48,16 @@ internal sealed class CodePreparation(IClusterAccess node, NodePeers peers, Depl
             Route, _ => body,
             async _ => CodeReports.ToJson(await deployments.PrepareAsync(candidate.Current.Number, candidate.Text, candidate.Code, cancellation)),
             Limit, cancellation);
+        var checks = responses.Where(response => response.Status == StatusCodes.Status200OK)
+            .Select(response => (response.Node, Check: ApiJson.Read<CodeCheck>(response.Body))).ToList();
         return new PreparedNodes(
             [.. responses.Where(response => !CodeReports.Refusals(response).Any()).Select(response => response.Node)],
             [.. nodes.Expected.Except(responses.Select(response => response.Node))],
             responses.Count == 0 ? [CodeReports.NoNode] : [.. responses.SelectMany(CodeReports.Refusals)],
-            [.. responses.Where(response => response.Status == StatusCodes.Status200OK).SelectMany(response => CodeReports.Versions(response.Body))]);
+            [.. checks.SelectMany(one => one.Check.Versions)])
+        {
+            Restarts = [.. checks.Where(one => one.Check.StaleLibraries.Count > 0).Select(one => new NeededRestart(one.Node, one.Check.StaleLibraries))],
+        };
     }
 
     /// <summary>Responds to the request of the node that runs the deployment.</summary>

@@ -11,6 +11,7 @@ using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
 using Analytics.Actors.Node.Http.Access;
 using Analytics.Actors.Node.Http.Peers;
 using Analytics.Actors.Node.Modules.Archives;
+using Analytics.Actors.Node.Modules.Assemblies;
 using Analytics.Actors.Storage;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -35,7 +36,7 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
     public void Map(IEndpointRouteBuilder routes, ClusterRoutes cluster)
     {
         routes.MapGet($"{Root}/archives", (HttpRequest request) => RespondAsync(request, _ =>
-            Task.FromResult(new JsonObject { ["bytes_max"] = CodeArchive.BytesMax }))).Needs(Right.Deploy);
+            Task.FromResult(new JsonObject { ["bytes_max"] = CodeArchive.BytesMax, ["platform"] = Platforms.Current }))).Needs(Right.Deploy);
         routes.MapPost($"{Root}/archives", (HttpRequest request) => RespondAsync(request, UploadAsync)).Needs(Right.Deploy)
             .WithMetadata(new RequiredContent(CodeArchive.ContentType));
         routes.MapPost($"{Root}/rehearse", (HttpRequest request) => RespondAsync(request, _ => DeployAsync(request, isRehearsal: true))).Needs(Right.Deploy);
@@ -143,6 +144,7 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
             .Select(name => (JsonNode)name)]);
         response["restores"] = candidate.Restores;
         response["loaded"] = new JsonArray([.. prepared.Loaded.Select(name => (JsonNode)name)]);
+        response["restarts"] = ApiJson.ToArray(prepared.Restarts);
         response["absent"] = new JsonArray([.. prepared.Absent.Select(name => (JsonNode)name)]);
         return response;
     }

@@ -11,6 +11,7 @@ using Analytics.Actors.Node.Http.Access;
 using Analytics.Actors.Node.Http.Fleet;
 using Analytics.Actors.Node.Http.Peers;
 using Analytics.Actors.Node.Http.Stations;
+using Analytics.Actors.Node.Modules.Assemblies;
 using Analytics.Actors.Node.Texts;
 using Analytics.Actors.Node.Workers;
 using Microsoft.AspNetCore.Builder;
@@ -90,11 +91,13 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         if (view.LastDeadLetterMs > 0 && DateTimeOffset.UtcNow - DateTimeOffset.FromUnixTimeMilliseconds(view.LastDeadLetterMs) is { } ago
             && ago < DeadLetterAge)
             notes.Add($"A dead letter was created {Math.Max(0, ago.TotalSeconds):0} s ago. Run: analytics dead-letters list");
-        foreach (var module in node.Pipeline.Modules.Values.Where(module => module is { Enabled: true, Code: not null })
-            .Concat(node.Pipeline.Handlers))
+        foreach (var module in node.Pipeline.Callables)
         {
-            notes.AddRange((modules.Modules.All.GetValueOrDefault(module.Name) as PythonModule)?.Workers.Status.Notes ?? []);
-            if (WorkViews.Problem(modules, module) is { } reason && !isStarting)
+            var code = modules.Modules.All.GetValueOrDefault(module.Name);
+            notes.AddRange(ModuleInstances.LogOf(code)?.Notes ?? []);
+            if (StaleLibraries.Describe(module.Name, code) is { } stale) minor.Add(stale);
+            var expectsCode = code is not null || module.Code is not null || module.HandlerOf is not null;
+            if (expectsCode && WorkViews.Problem(modules, module) is { } reason && !isStarting)
                 minor.Add($"Module {module.Name} is not running: {reason}");
         }
 

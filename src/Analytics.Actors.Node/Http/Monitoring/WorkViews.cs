@@ -123,6 +123,7 @@ internal static class WorkViews
                 ["module"] = module.Name,
                 ["enabled"] = module.Enabled,
                 ["installed"] = node.Modules.IsInstalled(module.Name),
+                ["registered"] = node.Modules.IsRegistered(module),
                 ["topics"] = new JsonArray([.. module.Topics.Select(topic => (JsonNode)topic)]),
                 ["depends_on"] = new JsonArray([.. module.DependsOn.Select(name => (JsonNode)name)]),
                 ["output"] = module.OutputTopic,

@@ -17,6 +17,4 @@ internal static class CodeReports
 
     public static IEnumerable<PlannedChange> Refusals(NodeResponse response) => response.Status == StatusCodes.Status200OK
         ? Refusals(response.Node, response.Body) : [new PlannedChange("code", $"on {response.Node}", $"{response.Body["error"]}")];
-
-    public static IEnumerable<VersionChange> Versions(JsonNode report) => ApiJson.Read<CodeCheck>(report).Versions;
 }

@@ -34,7 +34,10 @@ internal sealed class PrivateFolder : IDisposable
     public void Touch(DateTime now) => Try(() =>
     {
         var all = new EnumerationOptions { RecurseSubdirectories = true, AttributesToSkip = FileAttributes.ReparsePoint };
-        foreach (var entry in new DirectoryInfo(Path).EnumerateFileSystemInfos("*", all)) Try(() => entry.LastAccessTimeUtc = now);
+        var root = new DirectoryInfo(Path);
+        // Links are renewed, but not followed.
+        var entries = root.EnumerateDirectories("*", all).Append(root).SelectMany(folder => folder.EnumerateFileSystemInfos());
+        foreach (var entry in entries) Try(() => entry.LastAccessTimeUtc = now);
     });
 
     public static void Remove(string folder) => Try(() => Directory.Delete(folder, recursive: true));

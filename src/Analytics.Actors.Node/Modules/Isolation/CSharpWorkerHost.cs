@@ -4,7 +4,9 @@ using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Node.Modules.Services;
 using Analytics.Actors.Node.Workers;
+using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Win32.SafeHandles;
 
 namespace Analytics.Actors.Node.Modules.Isolation;
@@ -85,7 +87,11 @@ internal sealed partial class CSharpWorkerHost(CSharpCode code, Stream replies)
         WorkerMessage reply;
         try
         {
-            module = ModuleVersions.Create(code);
+            var log = new WorkerLog(code.Name, NullLogger.Instance, _ => { }, TimeProvider.System)
+            {
+                OnLoss = payload => Send(new WorkerMessage(WorkerReply.Loss, 0, payload)),
+            };
+            module = ModuleVersions.Create(code, ModuleServices.None with { Log = log });
             var report = new { version = module.Version, python = (string?)null, unusedSettings = module.UnusedSettings };
             reply = Text(WorkerReply.Ready, JsonSerializer.Serialize(report));
         }

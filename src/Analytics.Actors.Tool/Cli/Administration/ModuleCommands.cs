@@ -68,7 +68,7 @@ internal sealed class ModuleCommands(CliContext context)
             ["module", "state", "code…", "?version…", "?>processes", "?>memory", ">calls", ">errors", "?>running", "?>waiting", ">mean"],
             lines.Select(module => (IReadOnlyList<string>)
             [
-                Text(module["module"]), State(module), module["code"]?.ToString() ?? (IsTrue(module["installed"]) ? "built-in" : "-"),
+                Text(module["module"]), State(module), CodeOf(module),
                 module["versions"] is JsonObject { Count: > 0 } versions
                     ? string.Join(", ", versions.Select(version => versions.Count == 1 ? version.Key : $"{version.Key} on {version.Value}"))
                     : "-",
@@ -87,6 +87,13 @@ internal sealed class ModuleCommands(CliContext context)
         ? string.Create(CultureInfo.InvariantCulture, $"{milliseconds * 1000:0} µs")
         : string.Create(CultureInfo.InvariantCulture, $"{milliseconds:0.0} ms");
 
+    private static string CodeOf(JsonNode module)
+    {
+        if (module["code"] is { } code) return code.ToString();
+        if (!IsTrue(module["installed"])) return "-";
+        return IsTrue(module["registered"]) ? "application" : "built-in";
+    }
+
     // A batch handler has a row of its own, below its module.
     private static IEnumerable<JsonNode> WithHandler(JsonNode module)
     {
@@ -97,6 +104,7 @@ internal sealed class ModuleCommands(CliContext context)
         handler[OutageView.Field] = module[OutageView.Field]?.DeepClone();
         handler["enabled"] = IsTrue(module["enabled"]);
         handler["installed"] = problems.Count == 0;
+        handler["registered"] = handler["code"] is null;
         handler["problems"] = new JsonArray([.. problems.Select(problem => (JsonNode)$"{problem.Key}: {problem.Value}")]);
         yield return handler;
     }

@@ -35,16 +35,18 @@ internal static class ConfigCheck
         var file = pipelinePath ?? node.Options?.Pipeline ?? InputFiles.DefaultPipeline;
         var pipeline = ConfigurationFile.ReadPipeline(file);
         List<ConfigurationProblem> problems = [.. pipeline.Problems, .. node.Problems], softProblems = [.. pipeline.Configuration?.Warnings ?? []];
+        List<string> hints = [];
         if (pipeline.Configuration is { } read && node.Options is { } options)
         {
             // A pipeline that is specified without a node configuration may be meant for other nodes, so a mismatch is only a warning.
             (pipelinePath is null || node.IsChosen ? problems : softProblems).AddRange(PipelineCheck.Compare(file, read, options));
-            if (problems.Count == 0) problems.AddRange(CheckCode(file, read, options.Code));
+            if (problems.Count == 0) problems.AddRange(CheckCode(file, read, options.Code, hints));
         }
 
         IReadOnlyList<string> warnings =
         [
             .. softProblems.Select(problem => $"{problem.File}: {problem.Path}: warning: value \"{problem.Value}\": {problem.Rule}"),
+            .. hints.Select(hint => $"{file}: warning: {hint}"),
             .. (pipeline.Configuration is { } given ? ModuleCatalog.WithoutCode(given) : []).Select(name =>
                 $"{file}: modules.{name}: warning: the module is enabled but has no \"code\" and is not built in, so it returns no results "
                 + $"({CallOutcome.NoCode})"),
@@ -60,11 +62,13 @@ internal static class ConfigCheck
     }
 
     // Finds and loads the modules' code. Only loading proves that the code and all its dependencies are present.
-    private static IReadOnlyList<ConfigurationProblem> CheckCode(string pipelinePath, PipelineConfiguration pipeline, CodeOptions code)
+    private static IReadOnlyList<ConfigurationProblem> CheckCode(string pipelinePath, PipelineConfiguration pipeline, CodeOptions code, List<string> hints)
     {
         var problems = new ConfigurationProblems(pipelinePath);
         var loader = new ModuleLoader(code, _ => new WorkerLimits(1, 1), NullLogger.Instance, _ => { }, TimeProvider.System) { Probes = true };
-        foreach (var problem in loader.CheckAsync(pipeline).GetAwaiter().GetResult())
+        var loaded = loader.LoadAllAsync(pipeline, prepares: false).GetAwaiter().GetResult();
+        hints.AddRange(loaded.Modules.Values.OfType<IVersionedModule>().SelectMany(module => module.Log!.Hints));
+        foreach (var problem in loaded.Problems)
         {
             var declared = pipeline.Modules.GetValueOrDefault(problem.Module) ?? pipeline.Handlers.First(handler => handler.Name == problem.Module);
             var (key, value) = problem.Fault.Key switch

@@ -45,16 +45,16 @@ internal sealed record TriedCall(ModuleConfiguration Declared, bool AsJson, Text
             await output.WriteLineAsync($"Input for station {Visible(input.Station)}\n{ModuleCommands.Summarize(given)}\n")
                 .ConfigureAwait(false);
         var begun = Stopwatch.GetTimestamp();
+        // Run on another thread, so that code that never returns cannot block this one.
+        var call = Task.Run(() => module.CallAsync(input, cancellation).AsTask(), cancellation);
         try
         {
-            // Run on another thread, so that code that never returns cannot block this one.
-            var call = Task.Run(() => module.CallAsync(input, cancellation).AsTask(), cancellation);
             // Worker processes enforce the timeout themselves.
             var result = await call.WaitAsync(module is PythonModule ? Timeout.InfiniteTimeSpan : limit, cancellation)
                 .ConfigureAwait(false);
             if (StopsAtState && !result.State.IsEmpty) return null;
             var took = Stopwatch.GetElapsedTime(begun).TotalMilliseconds;
-            if (CallOutcome.Of(result) is { Kind: CallOutcomeKind.Error } invalid) throw new InvalidOperationException(invalid.Reason);
+            if (CallOutcome.Of(result) is { Kind: CallOutcomeKind.Error } invalid) throw new ModuleCallException(invalid.Reason);
             var returned = result.IsNothing ? null : JsonNode.Parse(result.Json.Span);
             var text = returned is not null ? ModuleCommands.Summarize(returned.AsObject())
                 : result.Reason is null ? "  no result" : $"  no result: {result.Reason}";
@@ -71,16 +71,14 @@ internal sealed record TriedCall(ModuleConfiguration Declared, bool AsJson, Text
                 .ConfigureAwait(false);
             return CommandRoot.Done;
         }
-        catch (Exception failure) when (failure is not OperationCanceledException)
+        catch (Exception failure) when (!cancellation.IsCancellationRequested)
         {
-            var line = failure is ModuleCallException ? failure.Message
-                : failure is TimeoutException ? $"TimeoutException: The module did not return within {limit.TotalMilliseconds:0} ms."
-                : $"{failure.GetType().Name}: {failure.Message}";
+            // The module's own HTTP client can time out too. The module's log has printed the stack trace.
+            var isOverdue = failure is TimeoutException && !call.IsFaulted;
+            var line = isOverdue ? $"TimeoutException: The module did not return within {limit.TotalMilliseconds:0} ms." : ModuleErrors.Describe(failure);
             if (asJson) await output.WriteLineAsync(Json(new JsonObject { ["module"] = module.Name, ["input"] = given, ["error"] = line }))
                 .ConfigureAwait(false);
-            else await error.WriteLineAsync(
-                $"{module.Name} raised {line}{(failure is ModuleCallException ? "" : $"\n{failure.StackTrace}")}")
-                .ConfigureAwait(false);
+            else await error.WriteLineAsync($"{declared.Name} raised {line}").ConfigureAwait(false);
             return CommandRoot.Failed;
         }
     }

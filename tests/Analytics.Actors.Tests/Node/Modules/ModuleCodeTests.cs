@@ -3,6 +3,7 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
+using Analytics.Actors.Node.Modules.Services;
 using Analytics.Actors.Tests.Core.Modules;
 
 namespace Analytics.Actors.Tests.Node.Modules;
@@ -173,7 +174,7 @@ public sealed class ModuleCodeTests : IDisposable
         Should.Throw<ModuleLoadException>(() => Make(typeof(UserModule), """{"a": 1}""")).Message.ShouldContain("accepts no settings");
         Should.Throw<ModuleLoadException>(() => Make(typeof(ModuleCodeTests), null)).Message.ShouldContain("does not implement");
         Should.Throw<ModuleLoadException>(() =>
-            ModuleAssembly.Create(typeof(UserModule).Assembly.Location, "Analytics.Actors.Tests.Node.Modules.UserModul", null)).Message
+            ModuleAssembly.Create(new("m", typeof(UserModule).Assembly.Location, "Analytics.Actors.Tests.Node.Modules.UserModul"), ModuleServices.None)).Message
             .ShouldContain("Did you mean \"Analytics.Actors.Tests.Node.Modules.UserModule\"?");
     }
 
@@ -204,7 +205,7 @@ public sealed class ModuleCodeTests : IDisposable
     {
         var code = ModuleCode.TryParse($"csharp:{Assembly}#{type.FullName}")!;
         var (_, file) = CodeFinder.FindFile(code, new CodeOptions { Folders = [folder, AppContext.BaseDirectory] });
-        return ModuleAssembly.Create(file, code.Name, settings);
+        return ModuleAssembly.Create(new CSharpCode("m", file, code.Name) { Settings = settings }, ModuleServices.None);
     }
 
     private static PipelineReadResult Read(string module) =>

@@ -82,7 +82,7 @@ internal sealed class DeployCommands
         return command;
     }
 
-    private static FileStream Pack(string file, bool isDryRun, TextWriter error)
+    private static FileStream Pack(string file, string? platform, bool isDryRun, TextWriter error)
     {
         var archive = TemporaryFile.Create();
         try
@@ -90,7 +90,7 @@ internal sealed class DeployCommands
             // The result must not depend on the current directory, whose default configuration may name the shipped modules.
             var folders = CodeOptions.Beside(file).Folders.Union(NodeConfiguration.CodeFor(file).Folders.Except([CodeFinder.Shipped]));
             SortedSet<string> hidden = new(StringComparer.Ordinal);
-            var files = DeployedFiles.Of(InputFiles.Pipeline(file), new CodeOptions { Folders = [.. folders] }, name => hidden.Add(name));
+            var files = DeployedFiles.Of(InputFiles.Pipeline(file), new CodeOptions { Folders = [.. folders] }, name => hidden.Add(name), platform);
             if (hidden.Count > 0)
                 error.WriteLine(Visible($"Warning: Hidden files are not deployed: {string.Join(", ", hidden)}. "
                     + "If a module needs such a file, move the values to the module's \"settings\"."));
@@ -112,15 +112,15 @@ internal sealed class DeployCommands
     }
 
     // A proxy answers "Expect: 100-continue" itself, so a refusal would come only after the upload. The upload reports all other failures.
-    private static async Task<int?> CheckRightAsync(ParseResult parse, CancellationToken cancellation)
+    private static async Task<(int? ExitCode, string? Platform)> CheckRightAsync(ParseResult parse, CancellationToken cancellation)
     {
         using var http = NodeClient.Connect(parse, ApiView.LoadTimeout);
         using var reason = new StringWriter();
         var node = new NodeClient(http, reason);
-        await node.GetAsync($"{Root}/archives", cancellation).ConfigureAwait(false);
-        if (node.Status is not (HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden)) return null;
+        var response = await node.GetAsync($"{Root}/archives", cancellation).ConfigureAwait(false);
+        if (node.Status is not (HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden)) return (null, (string?)response?["platform"]);
         await parse.InvocationConfiguration.Error.WriteAsync(reason.ToString()).ConfigureAwait(false);
-        return ExitCodeAfterFailure(node);
+        return (ExitCodeAfterFailure(node), null);
     }
 
     private static int ExitCodeAfterFailure(NodeClient node) =>
@@ -141,6 +141,10 @@ internal sealed class DeployCommands
             .. lines,
             Visible($"{what}: {response["summary"]}{size}. Loaded on {loaded} of {loaded + absent.Count} nodes."),
             .. absent.Select(node => Visible($"{node} is not running. It gets the code from the store when it starts.")),
+            .. from restart in ApiJson.ReadAll<NeededRestart>(response["restarts"]?.AsArray())
+               group restart.Node by string.Join(", ", restart.Libraries) into nodes
+               select Visible($"Warning: The new code runs with the previous native library {nodes.Key}, because a process cannot unload it. "
+                   + $"To run the deployed library, restart these nodes one at a time: {string.Join(", ", nodes)}."),
         ];
     }
 
@@ -151,9 +155,10 @@ internal sealed class DeployCommands
             ?? throw new BadArgumentsException("The current directory has no cluster-config/pipeline.json or pipeline.json. Specify the pipeline file.");
         var error = parse.InvocationConfiguration.Error;
         var text = InputFiles.PipelineText(file);
-        if (await CheckRightAsync(parse, cancellation).ConfigureAwait(false) is { } refused) return refused;
+        var (refusal, platform) = await CheckRightAsync(parse, cancellation).ConfigureAwait(false);
+        if (refusal is { } refused) return refused;
         JsonNode? uploaded;
-        await using (var archive = Pack(file, review.IsDryRun(parse), error))
+        await using (var archive = Pack(file, platform, review.IsDryRun(parse), error))
         {
             using var http = NodeClient.Connect(parse, UploadTimeout);
             var progress = new ProgressLine(error, context.IsRedrawn, context.Time, lineInterval: TimeSpan.FromSeconds(2));

@@ -1,0 +1,47 @@
+using System.IO.Hashing;
+using System.Text.RegularExpressions;
+
+namespace Analytics.Actors.Node.Modules.Assemblies;
+
+/// <summary>Finds the files of a build output that the runtime maps into memory or reads to load them.</summary>
+internal static partial class CodeFiles
+{
+    /// <param name="root">The module folder that contains the assembly.</param>
+    public static List<string> Of(string assembly, string root)
+    {
+        var folder = Directory.GetParent(assembly)!;
+        // The subfolders of the module folder itself can hold other projects and virtual environments.
+        var isBuildOutput = Path.GetRelativePath(root, folder.FullName) != ".";
+        var subfolders = SubfoldersOf(folder).Where(one => isBuildOutput || one.Name == Platforms.Folder || FilesIn(one).Any(IsTranslation));
+        return [.. FilesIn(folder).Concat(subfolders.SelectMany(FilesBelow)).Append(assembly).Distinct().Order(StringComparer.Ordinal)];
+    }
+
+    public static bool IsNative(string file) => NativeName().IsMatch(file);
+
+    public static UInt128 HashOf(string file)
+    {
+        using var content = new FileStream(file, FileMode.Open, FileAccess.Read, FileShare.ReadWrite, bufferSize: 64 * 1024);
+        var hash = new XxHash128();
+        hash.Append(content);
+        return hash.GetCurrentHashAsUInt128();
+    }
+
+    private static bool IsTranslation(string file) => file.EndsWith(".resources.dll", StringComparison.Ordinal);
+
+    private static IEnumerable<DirectoryInfo> SubfoldersOf(DirectoryInfo folder) => folder.EnumerateDirectories("*", new EnumerationOptions())
+        .Where(one => one.LinkTarget is null && !Platforms.IsForeign(one, [Platforms.Current]));
+
+    private static IEnumerable<string> FilesBelow(DirectoryInfo folder) => FilesIn(folder).Concat(SubfoldersOf(folder).SelectMany(FilesBelow));
+
+    private static IEnumerable<string> FilesIn(DirectoryInfo folder) =>
+        from file in folder.EnumerateFiles("*", new EnumerationOptions())
+        where IsNative(file.Name) || ManagedName().IsMatch(file.Name)
+        where (file.ResolveLinkTarget(returnFinalTarget: true) ?? file).Exists
+        select file.FullName;
+
+    [GeneratedRegex(@"\.(so(\.\d+)*|dylib)\z")]
+    private static partial Regex NativeName();
+
+    [GeneratedRegex(@"\.(dll|pdb|deps\.json)\z")]
+    private static partial Regex ManagedName();
+}

@@ -1,0 +1,103 @@
+using Analytics.Actors.Node.Modules.Archives;
+
+namespace Analytics.Actors.Node.Modules.Assemblies;
+
+/// <summary>
+/// A private copy of a build output, because overwriting a mapped file would crash the process. All other entries of the module folder are links, so
+/// relative paths lead to the files that the module's version covers.
+/// </summary>
+/// <remarks>Modules with the same files share one copy, so that their native libraries are loaded once.</remarks>
+internal sealed class FolderCopy
+{
+    private static readonly TimeSpan TouchInterval = TimeSpan.FromHours(1);
+    private static readonly Lock Gate = new();
+    private static readonly Dictionary<string, FolderCopy> Copies = new(StringComparer.Ordinal);
+
+    private readonly PrivateFolder folder = new();
+    private readonly Timer touching;
+    private readonly string root;
+    private readonly string key;
+    private int users = 1;
+
+    private FolderCopy(string root, string key)
+    {
+        this.root = root;
+        this.key = key;
+        using (ExecutionContext.SuppressFlow()) touching = new Timer(_ => folder.Touch(DateTime.UtcNow), null, TouchInterval, TouchInterval);
+    }
+
+    /// <summary>Returns a copy of the current files. The caller must <see cref="Release"/> it.</summary>
+    /// <exception cref="IOException">The files cannot be copied.</exception>
+    /// <exception cref="ModuleLoadException">A file has changed meanwhile.</exception>
+    public static FolderCopy Acquire(string assembly, string root)
+    {
+        var hashes = CodeFiles.Of(assembly, root).ToDictionary(file => file, CodeFiles.HashOf);
+        var folders = hashes.Keys.SelectMany(file => FoldersAbove(file, root)).ToHashSet();
+        var linked = folders.SelectMany(Directory.EnumerateFileSystemEntries).Except(folders).Except(hashes.Keys).Order(StringComparer.Ordinal).ToList();
+        var key = string.Join('\0', [root, .. linked, .. hashes.Select(file => $"{file}")]);
+        lock (Gate)
+        {
+            if (Copies.TryGetValue(key, out var known) && known.folder.Exists) return known.Share();
+            var copy = new FolderCopy(root, key);
+            try
+            {
+                foreach (var one in folders) Directory.CreateDirectory(copy.PathOf(one));
+                foreach (var (file, hash) in hashes) copy.Copy(file, hash);
+                linked.ForEach(copy.Link);
+            }
+            catch
+            {
+                copy.Release();
+                throw;
+            }
+
+            Copies[key] = copy;
+            return copy;
+        }
+    }
+
+    public string PathOf(string original) => Path.GetFullPath(Path.Combine(folder.Path, "modules", Path.GetRelativePath(root, original)));
+
+    public FolderCopy Share()
+    {
+        lock (Gate) users++;
+        return this;
+    }
+
+    public void Release()
+    {
+        lock (Gate)
+        {
+            users--;
+            if (users > 0) return;
+            if (Copies.GetValueOrDefault(key) == this) Copies.Remove(key);
+        }
+
+        touching.Dispose();
+        folder.Dispose();
+    }
+
+    private static IEnumerable<string> FoldersAbove(string file, string root)
+    {
+        for (var above = Path.GetDirectoryName(file); above?.Length >= root.Length; above = Path.GetDirectoryName(above)) yield return above;
+    }
+
+    private void Copy(string file, UInt128 hash)
+    {
+        File.Copy(file, PathOf(file));
+        if (CodeFiles.HashOf(PathOf(file)) != hash)
+            throw new ModuleLoadException($"{file} changed while the module was loading. Try again when the build is complete");
+    }
+
+    private void Link(string entry)
+    {
+        // On Windows, creating a link needs a privilege.
+        if (!OperatingSystem.IsWindows()) File.CreateSymbolicLink(PathOf(entry), entry);
+        else if (File.Exists(entry)) File.Copy(entry, PathOf(entry));
+        else
+        {
+            Directory.CreateDirectory(PathOf(entry));
+            foreach (var inner in Directory.EnumerateFileSystemEntries(entry)) Link(inner);
+        }
+    }
+}

@@ -1,0 +1,45 @@
+using System.Reflection;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+
+namespace Analytics.Actors.Node.Modules.Services;
+
+/// <summary>The container of an application that embeds a node, with the registrations that tell the lifetimes of its services.</summary>
+internal sealed record ApplicationServices(IServiceProvider Root, IReadOnlyList<ServiceDescriptor> Registrations)
+{
+    public static object? KeyOf(ParameterInfo parameter) => parameter.GetCustomAttribute<FromKeyedServicesAttribute>()?.Key;
+
+    /// <summary>True if the type is that of a service, or its namesake from the module's own copy of a library.</summary>
+    public bool HasNamesake(Type type)
+    {
+        var name = DefinitionOf(ElementOf(type)).FullName;
+        return Registrations.Any(service => DefinitionOf(service.ServiceType).FullName == name);
+    }
+
+    /// <summary>True if the application configures options of this type or of its namesake.</summary>
+    public bool Configures(Type options) => Registrations.Select(service => service.ServiceType)
+        .Any(type => DefinitionOf(type) == typeof(IConfigureOptions<>) && type.GenericTypeArguments.FirstOrDefault()?.FullName == options.FullName);
+
+    /// <summary>True if the container has a service for the parameter. It never gets a type of loaded code, which it would keep in memory.</summary>
+    public bool Supplies(ParameterInfo parameter) => !parameter.ParameterType.IsCollectible && RegistrationsOf(parameter).Any();
+
+    /// <summary>True if concurrent calls must not share the parameter's service. A transient service can hold a scoped one.</summary>
+    public bool NeedsScope(ParameterInfo parameter) =>
+        parameter.ParameterType != typeof(HttpClient) && Supplies(parameter)
+        && RegistrationsOf(parameter).Any(service => service.Lifetime != ServiceLifetime.Singleton);
+
+    private IEnumerable<ServiceDescriptor> RegistrationsOf(ParameterInfo parameter)
+    {
+        var type = ElementOf(parameter.ParameterType);
+        var key = KeyOf(parameter);
+        var all = from service in Registrations
+                  where service.ServiceType == type || service.ServiceType == DefinitionOf(type)
+                  where Equals(service.ServiceKey, key) || (key is not null && service.ServiceKey == KeyedService.AnyKey)
+                  select service;
+        return type == parameter.ParameterType ? all.TakeLast(1) : all;
+    }
+
+    private static Type ElementOf(Type type) => DefinitionOf(type) == typeof(IEnumerable<>) ? type.GenericTypeArguments[0] : type;
+
+    private static Type DefinitionOf(Type type) => type.IsGenericType ? type.GetGenericTypeDefinition() : type;
+}
