@@ -1,7 +1,11 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Offline;
@@ -21,14 +25,22 @@ public sealed class PipelineRun
     private readonly ConcurrentQueue<(string Module, ModuleInput Input)> calls = new();
     private readonly List<(string Module, JsonElement Value)> uploads = [];
     private readonly List<(string Module, JsonElement Value)> results = [];
-    private readonly List<(string Module, string Station, string Reason)> noResults = [];
+    private readonly List<(string Module, (string Station, string Reason) Call)> noResults = [];
     private readonly ConcurrentDictionary<(string Module, string Station), JsonElement> states = new();
+    private readonly ConcurrentDictionary<ModuleInput, Exception> exceptions = new();
+    private readonly List<CallFailure> failures = [];
+    private readonly List<JsonElement> deadLetters = [];
+    private readonly PipelineConfiguration pipeline;
+    private string? undeclared;
+    private bool isStrict;
 
-    private PipelineRun()
-    {
-    }
+    private PipelineRun(PipelineConfiguration pipeline) => this.pipeline = pipeline;
+
+    /// <summary>Gets the dead letters, as <c>analytics trace</c> prints them. Each has a <c>reason</c> and a <c>detail</c>.</summary>
+    public IReadOnlyList<JsonElement> DeadLetters => deadLetters;
 
     /// <summary>Processes all records and then advances virtual time by 60 seconds, so that the timers and deadlines in that period fire.</summary>
+    /// <remarks>A failed call throws no exception here. It is printed to standard error. See <see cref="EnsureSuccess"/>.</remarks>
     /// <param name="pipelineFile">The path of the pipeline file. Module code that the pipeline references is loaded from the <c>modules</c> folder
     /// next to the file.</param>
     /// <param name="modules">Module instances to run. Each one replaces any other module of the same name.</param>
@@ -45,6 +57,7 @@ public sealed class PipelineRun
     public static async Task<PipelineRun> OfAsync(string pipelineFile, string records, IReadOnlyList<IModule> modules, IReadOnlyList<IBatchHandler> handlers)
     {
         var pipeline = InputFiles.Pipeline(pipelineFile);
+        var run = new PipelineRun(pipeline);
         await using var loaded = LocalModules.Load(pipeline, CodeOptions.Beside(pipelineFile), Console.Error);
         var all = new Dictionary<string, IModule>(loaded.ByName, StringComparer.Ordinal);
         foreach (var module in modules)
@@ -55,60 +68,101 @@ public sealed class PipelineRun
         }
 
         foreach (var module in modules.Concat(handlers.Select(handler => new HandlerModule(handler))))
-            all[module.Name] = ModuleVersions.WithVersion(module);
-        return Run(pipeline, all, "records", records);
+        {
+            run.CheckName(module.Name);
+            all[module.Name] = ModuleVersions.WithVersion(module, loaded.CreateLog(module.Name));
+        }
+
+        run.Process(all, records);
+        return run;
+    }
+
+    /// <summary>
+    /// Returns this run if it has no failed call and no dead letter, and if the pipeline declares the given modules. From then on, a query for a module
+    /// that the pipeline does not declare throws <see cref="ArgumentException"/>.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">Describes the first failure, and has the module's exception as its inner exception.</exception>
+    public PipelineRun EnsureSuccess()
+    {
+        if (undeclared is not null) throw new InvalidOperationException(undeclared);
+        if (failures is [var failure, ..]) throw new InvalidOperationException(failure.ToString(), failure.Exception);
+        if (deadLetters is [var deadLetter, ..]) throw new InvalidOperationException($"The run has a dead letter: {deadLetter}");
+        isStrict = true;
+        return this;
+    }
+
+    /// <summary>Returns the failed calls of the module and of its batch handler, in call order.</summary>
+    public IReadOnlyList<CallFailure> FailuresOf(string module)
+    {
+        CheckName(module);
+        return failures.FindAll(failure => failure.Module == module || failure.Module == HandlerModule.NameFor(module));
     }
 
     /// <summary>Returns the inputs that the module was called with, in call order.</summary>
-    public IReadOnlyList<ModuleInput> InputsOf(string module) => [.. calls.Where(call => call.Module == module).Select(call => call.Input)];
+    public IReadOnlyList<ModuleInput> InputsOf(string module) => Select(calls, module);
 
     /// <summary>Returns the module's per-station results in upload order. For a module with a batch handler, these are the handler's inputs.</summary>
-    public IReadOnlyList<JsonElement> ResultsOf(string module) => [.. results.Where(result => result.Module == module).Select(result => result.Value)];
+    public IReadOnlyList<JsonElement> ResultsOf(string module) => Select(results, module);
 
     /// <summary>Returns the batches that the module's batch handler was called with, in call order. Each retry repeats its batch.</summary>
-    public IReadOnlyList<BatchResults> HandlerCallsOf(string module) => [.. InputsOf($"{module}.handler").Select(HandlerModule.Read)];
+    public IReadOnlyList<BatchResults> HandlerCallsOf(string module) => [.. InputsOf(HandlerModule.NameFor(module)).Select(HandlerModule.Read)];
 
     /// <summary>Returns the uploads that would be written to the module's output topic, in order.</summary>
-    public IReadOnlyList<JsonElement> UploadsOf(string module) => [.. uploads.Where(upload => upload.Module == module).Select(upload => upload.Value)];
+    public IReadOnlyList<JsonElement> UploadsOf(string module) => Select(uploads, module);
 
     /// <summary>Returns the module's calls that ended with <see cref="ModuleResult.NoResult"/>, in call order.</summary>
-    public IReadOnlyList<(string Station, string Reason)> NoResultsOf(string module) =>
-        [.. noResults.Where(call => call.Module == module).Select(call => (call.Station, call.Reason))];
+    public IReadOnlyList<(string Station, string Reason)> NoResultsOf(string module) => Select(noResults, module);
 
     /// <summary>
     /// Returns the private state that the module's last successful call left for the station, or null if there is none. For the state that each call
     /// received, read <see cref="ModuleInput.State"/> from <see cref="InputsOf"/>.
     /// </summary>
-    public JsonElement? StateOf(string module, string station) =>
-        states.TryGetValue((module, station), out var state) && state.GetPropertyCount() > 0 ? state : null;
-
-    internal static PipelineRun Run(
-        PipelineConfiguration pipeline, IReadOnlyDictionary<string, IModule> modules, string file, string records, string? topic = null,
-        long extraMs = 0)
+    public JsonElement? StateOf(string module, string station)
     {
-        var run = new PipelineRun();
+        CheckName(module);
+        return states.TryGetValue((module, station), out var state) && state.GetPropertyCount() > 0 ? state : null;
+    }
+
+    private List<T> Select<T>(IEnumerable<(string Module, T Value)> entries, string module)
+    {
+        CheckName(module);
+        return [.. entries.Where(entry => entry.Module == module).Select(entry => entry.Value)];
+    }
+
+    // A misspelled name gives an empty list, with which a test can pass. Tests that exist may rely on that, so it is an error only on request.
+    private void CheckName(string module)
+    {
+        var names = pipeline.Modules.Keys.Concat(pipeline.Handlers.Select(handler => handler.Name)).ToList();
+        if (names.Contains(module)) return;
+        var problem = $"The pipeline does not declare \"{module}\"{NearestName.Suggest(module, names)}";
+        if (isStrict) throw new ArgumentException(problem, nameof(module));
+        undeclared ??= problem;
+        Console.Error.WriteLine($"Warning: {problem}");
+    }
+
+    private void Process(Dictionary<string, IModule> modules, string records)
+    {
         using var effects = new StringWriter();
-        TraceFile.Run(pipeline, modules.ToDictionary(entry => entry.Key, IModule (entry) => new Recorder(entry.Key, entry.Value, run)), file, records,
-            effects, topic: topic, settleMs: OfflineRunner.SettleMs + extraMs);
+        var recorders = modules.ToDictionary(entry => entry.Key, IModule (entry) => new Recorder(entry.Key, entry.Value, this));
+        TraceFile.Run(pipeline, recorders, "records", records, effects, settleMs: OfflineRunner.SettleMs, decorate: trace => new FailureObserver(trace, this));
         var lines = effects.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries);
         foreach (var line in lines.Where(line => line.StartsWith("{\"event\":\"nothing\"", StringComparison.Ordinal)))
         {
             var call = JsonElement.Parse(line);
-            run.noResults.Add((call.GetProperty("module").GetString()!, call.GetProperty("station").GetString()!, call.GetProperty("reason").GetString()!));
+            noResults.Add((call.GetProperty("module").GetString()!, (call.GetProperty("station").GetString()!, call.GetProperty("reason").GetString()!)));
         }
 
         HashSet<(string Module, string? Batch, int Revision)> handled = [];
         foreach (var line in lines)
         {
-            if (line.StartsWith("{\"event\":\"upload\"", StringComparison.Ordinal)) run.AddUpload(JsonElement.Parse(line, Deep));
+            if (line.StartsWith("{\"event\":\"upload\"", StringComparison.Ordinal)) AddUpload(JsonElement.Parse(line, Deep));
+            if (line.StartsWith("{\"event\":\"dead-letter\"", StringComparison.Ordinal)) deadLetters.Add(JsonElement.Parse(line));
             if (!line.StartsWith("{\"event\":\"handler\"", StringComparison.Ordinal)) continue;
             var call = JsonElement.Parse(line, Deep);
             var module = call.GetProperty("module").GetString()!;
             if (handled.Add((module, call.GetProperty("batch").GetString(), call.GetProperty("revision").GetInt32())))
-                run.results.AddRange(call.GetProperty("results").EnumerateArray().Select(result => (module, result)));
+                results.AddRange(call.GetProperty("results").EnumerateArray().Select(result => (module, result)));
         }
-
-        return run;
     }
 
     private void AddUpload(JsonElement effect)
@@ -124,6 +178,23 @@ public sealed class PipelineRun
         else results.Add((module, value.GetProperty("output")));
     }
 
+    private sealed class FailureObserver(IOfflineObserver trace, PipelineRun run) : IOfflineObserver
+    {
+        public CallOutcome? OnCall(OfflineRunner runner, ModuleCall call)
+        {
+            var outcome = trace.OnCall(runner, call);
+            run.exceptions.TryRemove(call.Input, out var exception);
+            if (outcome is not { IsSuccess: false } failed || AttemptPolicy.IsRetried(call.Module, call.Id.Attempt, failed)) return outcome;
+            run.failures.Add(new CallFailure(call.Module.Name, call.Input.Station, failed.Reason, exception));
+            Console.Error.WriteLine(run.failures[^1]);
+            return outcome;
+        }
+
+        public void OnEvent(OfflineRunner runner, ShardEvent happened) => trace.OnEvent(runner, happened);
+
+        public void OnRecord(in LogRecord record) => trace.OnRecord(record);
+    }
+
     private sealed class Recorder(string name, IModule module, PipelineRun run) : IModule
     {
         public string Name => name;
@@ -131,7 +202,17 @@ public sealed class PipelineRun
         public async ValueTask<ModuleResult> CallAsync(ModuleInput input, CancellationToken cancellation)
         {
             run.calls.Enqueue((name, input));
-            var result = await module.CallAsync(input, cancellation).ConfigureAwait(false);
+            ModuleResult result;
+            try
+            {
+                result = await module.CallAsync(input, cancellation).ConfigureAwait(false);
+            }
+            catch (Exception failure) when (!cancellation.IsCancellationRequested)
+            {
+                run.exceptions[input] = failure;
+                throw;
+            }
+
             if (!result.State.IsEmpty && CallOutcome.Of(result).Kind != CallOutcomeKind.Error)
                 run.states[(name, input.Station)] = JsonElement.Parse(result.State.Span);
             return result;

@@ -18,20 +18,20 @@ internal static class TraceFile
     /// <exception cref="TraceInputException">A line is invalid.</exception>
     public static void Run(
         PipelineConfiguration pipeline, IReadOnlyDictionary<string, IModule> modules, string file, string records, TextWriter output, int shards = 1,
-        string? topic = null, long settleMs = 0)
+        string? topic = null, long settleMs = 0, Func<IOfflineObserver, IOfflineObserver>? decorate = null)
     {
         using var input = RecordedLines.Edited(file, records);
-        Run(pipeline, modules, file, [.. new RecordedLines(file, topic).Read(input)], output, shards, settleMs);
+        Run(pipeline, modules, file, [.. new RecordedLines(file, topic).Read(input)], output, shards, settleMs, decorate: decorate);
     }
 
     /// <summary>Runs lines that have already been parsed.</summary>
     /// <param name="isLive">True to run the lines as live traffic, which knows nothing about later times and records.</param>
     public static void Run(
         PipelineConfiguration pipeline, IReadOnlyDictionary<string, IModule> modules, string file, IReadOnlyList<RecordedLine> read, TextWriter output,
-        int shards = 1, long settleMs = 0, bool isLive = false)
+        int shards = 1, long settleMs = 0, bool isLive = false, Func<IOfflineObserver, IOfflineObserver>? decorate = null)
     {
         var lines = RecordClock.Apply(pipeline, [.. RecordDefaults.Apply(pipeline, file, read)], RealTimeMs(isLive));
-        RunTimed(pipeline, modules, file, lines, output, shards, settleMs, isLive: isLive);
+        RunTimed(pipeline, modules, file, lines, output, shards, settleMs, decorate: decorate, isLive: isLive);
     }
 
     /// <summary>Runs lines that have their metadata and their virtual time. The lines are enumerated more than once.</summary>
