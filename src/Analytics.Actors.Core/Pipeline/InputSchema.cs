@@ -6,17 +6,15 @@ internal sealed record InputSchema(IReadOnlyList<InputField> Fields, bool IsOpen
 {
     public static InputSchema Undeclared { get; } = new([], IsOpen: true);
 
-    /// <summary>Merges the fields of topics as an input does.</summary>
-    public static InputSchema Of(PipelineConfiguration pipeline, IEnumerable<string> topics, IReadOnlyList<string>? spanTopics = null)
+    /// <summary>Merges the fields of a module's topics as its input does.</summary>
+    public static InputSchema Of(PipelineConfiguration pipeline, ModuleConfiguration module)
     {
-        var parts = topics.Select(topic => Of(pipeline.Topics[topic], isSpan: spanTopics?.Contains(topic) == true)).ToList();
+        var parts = module.Topics.Select(topic => Of(pipeline.Topics[topic], isSpan: module.SpanTopics.Contains(topic))).ToList();
         // If topics share a name, its type depends on which of them have data.
         var fields = parts.SelectMany(part => part.Fields).GroupBy(field => field.Name, StringComparer.Ordinal)
             .Select(namesakes => namesakes.Distinct().ToList() is [var only] ? only : new InputField(namesakes.Key));
         return new InputSchema([.. fields], parts.Exists(part => part.IsOpen));
     }
-
-    public static InputSchema Of(PipelineConfiguration pipeline, ModuleConfiguration module) => Of(pipeline, module.Topics, module.SpanTopics);
 
     /// <param name="isSpan">True if the module receives the entries of an event-time window.</param>
     public static InputSchema Of(TopicConfiguration topic, bool isSpan = false)
@@ -29,6 +27,10 @@ internal sealed record InputSchema(IReadOnlyList<InputField> Fields, bool IsOpen
         return new InputSchema([new InputField(member, FieldType.Object, listDepth) { Content = ContentOf(topic, isSpan) }], IsOpen: false);
     }
 
+    public bool Equals(InputSchema? other) => IsOpen == other?.IsOpen && Fields.SequenceEqual(other.Fields);
+
+    public override int GetHashCode() => HashCode.Combine(IsOpen, Fields.Count);
+
     private static InputSchema ContentOf(TopicConfiguration topic, bool isSpan)
     {
         if (topic.Grid is { } grid) return new InputSchema([.. FieldsOf(grid)], IsOpen: false);
@@ -36,8 +38,9 @@ internal sealed record InputSchema(IReadOnlyList<InputField> Fields, bool IsOpen
         if (topic.Tariff is { } tariff) return new InputSchema([.. Selected(topic.Fields, 0), .. FieldsOf(tariff)], IsOpen: false);
         if (topic.Shape == ShapeKind.Flat || topic.Fields.Count == 0) return Undeclared;
         var hasSeveralEntries = isSpan || (topic.Window > 1 && topic.Mode != UpdateMode.Merge);
-        var hasLists = topic.Shape == ShapeKind.Columns || (topic.Shape == ShapeKind.Fields && hasSeveralEntries);
-        return new InputSchema([.. Selected(topic.Fields, hasLists ? 1 : 0)], IsOpen: false);
+        var isWindow = topic.Shape == ShapeKind.Fields && hasSeveralEntries;
+        var listDepth = isWindow || topic.Shape == ShapeKind.Columns ? 1 : 0;
+        return new InputSchema([.. Selected(topic.Fields, listDepth).Select(field => field with { IsWindow = isWindow })], IsOpen: false);
     }
 
     private static IEnumerable<InputField> FieldsOf(GridConfiguration grid)
@@ -76,6 +79,9 @@ internal sealed record InputField(string Name, FieldType Type = FieldType.Any, i
 {
     /// <summary>The fields of an object, or null if they are not declared.</summary>
     public InputSchema? Content { get; init; }
+
+    /// <summary>True if the outer list has one value per entry of a window. A single entry can come without that list.</summary>
+    public bool IsWindow { get; init; }
 
     /// <summary>True if the field has a value whenever its topic has data.</summary>
     public bool IsAlwaysPresent { get; init; }

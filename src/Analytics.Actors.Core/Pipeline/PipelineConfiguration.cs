@@ -662,6 +662,9 @@ internal sealed record ModuleConfiguration
     /// <summary>The rules that select the input fields that become arrays. Set only if <see cref="UsesNumPy"/> is true.</summary>
     public ArrayFields? Arrays { get; init; }
 
+    /// <summary>The declared fields of the input. Only the loader of the module's code sets them.</summary>
+    public InputSchema? Inputs { get; init; }
+
     /// <summary>How long each station's results are kept in the result history. Null if they are not kept.</summary>
     public long? HistoryMs { get; init; }
 

@@ -51,7 +51,7 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
         this.application = application;
         this.logging = new ApplicationLogging(logging);
         services = application.Root;
-        registered = new RegisteredModules(application);
+        registered = new RegisteredModules(application, this.logging);
         modules = registered.Resolve();
         logger = logging.CreateLogger("Analytics.Actors.Node");
     }

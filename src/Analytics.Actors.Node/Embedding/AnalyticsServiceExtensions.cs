@@ -1,5 +1,7 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Embedding;
+using Analytics.Actors.Node.Modules;
+using Analytics.Actors.Node.Modules.Plain;
 using Analytics.Actors.Node.Modules.Services;
 using Microsoft.Extensions.Hosting;
 
@@ -28,6 +30,30 @@ public static class AnalyticsServiceExtensions
         services.AddHostedService(provider => provider.GetRequiredService<AnalyticsService>());
         services.AddHealthChecks().AddCheck<AnalyticsHealthCheck>(AnalyticsHealthCheck.Name, tags: ["ready"]);
         return services;
+    }
+
+    /// <summary>
+    /// Adds a plain class with one public method <c>Call</c> or <c>CallAsync</c> as a module. Its constructor takes the application's services. If one
+    /// of them is scoped or transient, each call gets its own scope and instance. If <typeparamref name="T"/> is a service, its lifetime applies.
+    /// </summary>
+    /// <param name="name">The module's name in the pipeline.</param>
+    /// <exception cref="ModuleLoadException">The signature is not valid. The message shows a valid one.</exception>
+    public static IServiceCollection AddModule<T>(this IServiceCollection services, string name)
+        where T : class
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        return services.AddSingleton(new PlainRegistration(typeof(T), name, PlainClass.AdapterOf(typeof(T), name, isHandler: false)));
+    }
+
+    /// <summary>Adds a plain class as the batch handler of a module with <c>"batch": { "handler": true }</c>. See <see cref="AddModule"/>.</summary>
+    /// <param name="module">The module's name in the pipeline.</param>
+    /// <exception cref="ModuleLoadException">The signature is not valid. The message shows a valid one.</exception>
+    public static IServiceCollection AddBatchHandler<T>(this IServiceCollection services, string module)
+        where T : class
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(module);
+        var name = HandlerModule.NameFor(module);
+        return services.AddSingleton(new PlainRegistration(typeof(T), name, PlainClass.AdapterOf(typeof(T), name, isHandler: true)));
     }
 
     /// <summary>

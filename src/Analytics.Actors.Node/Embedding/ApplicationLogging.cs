@@ -9,12 +9,13 @@ namespace Analytics.Actors.Node.Embedding;
 /// </summary>
 internal sealed class ApplicationLogging(ILoggerFactory application) : ILoggerFactory
 {
-    private readonly ConcurrentBag<ILoggerProvider> providers = [];
+    private readonly ConcurrentQueue<ILoggerProvider> providers = [];
 
+    // The providers are enumerated for each entry, because a registered module gets its logger before the node exists.
     public ILogger CreateLogger(string categoryName) =>
-        new Writer(application.CreateLogger(categoryName), [.. providers.Select(provider => provider.CreateLogger(categoryName))], LowestOf(categoryName));
+        new Writer(application.CreateLogger(categoryName), providers.Select(provider => provider.CreateLogger(categoryName)), LowestOf(categoryName));
 
-    public void AddProvider(ILoggerProvider provider) => providers.Add(provider);
+    public void AddProvider(ILoggerProvider provider) => providers.Enqueue(provider);
 
     public void Dispose()
     {
@@ -27,7 +28,7 @@ internal sealed class ApplicationLogging(ILoggerFactory application) : ILoggerFa
         : category.StartsWith("Microsoft.", StringComparison.Ordinal) ? LogLevel.Warning
         : LogLevel.Trace;
 
-    private sealed class Writer(ILogger application, ILogger[] own, LogLevel lowest) : ILogger
+    private sealed class Writer(ILogger application, IEnumerable<ILogger> own, LogLevel lowest) : ILogger
     {
         public IDisposable? BeginScope<TState>(TState state) where TState : notnull => application.BeginScope(state);
 

@@ -1,19 +1,34 @@
+using System.Reflection;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Modules.Services;
+using Analytics.Actors.Node.Workers;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 
 namespace Analytics.Actors.Node.Embedding;
 
 /// <summary>Finds the modules and batch handlers in an application's container, and honors their lifetimes.</summary>
-internal sealed class RegisteredModules(ApplicationServices application) : IAsyncDisposable
+internal sealed class RegisteredModules(ApplicationServices application, ILoggerFactory logging) : IAsyncDisposable
 {
     // Only an instance tells its name, and the root container must not create a scoped one. The scope also owns the transient modules.
     private readonly AsyncServiceScope scope = application.Root.CreateAsyncScope();
+    private readonly List<IModule> owned = [];
 
-    public List<IModule> Resolve() => [.. Resolve<IModule>(module => module), .. Resolve<IBatchHandler>(handler => new HandlerModule(handler))];
+    public List<IModule> Resolve() =>
+    [
+        .. Resolve<IModule>(module => module),
+        .. Resolve<IBatchHandler>(handler => new HandlerModule(handler)),
+        .. application.Root.GetServices<PlainRegistration>().Select(Resolve),
+    ];
 
-    public ValueTask DisposeAsync() => scope.DisposeAsync();
+    public async ValueTask DisposeAsync()
+    {
+        var disposals = owned.ConvertAll(module => ModuleInstances.DisposeAsync(module).AsTask());
+        owned.Clear();
+        await Task.WhenAll(disposals).ConfigureAwait(false);
+        await scope.DisposeAsync().ConfigureAwait(false);
+    }
 
     /// <summary>Creates what the container would create for this registration alone. The caller disposes it.</summary>
     private static object Create(ServiceDescriptor registration, IServiceProvider services) =>
@@ -23,14 +38,33 @@ internal sealed class RegisteredModules(ApplicationServices application) : IAsyn
     {
         var registrations = application.Registrations.Where(service => service.ServiceType == typeof(T) && !service.IsKeyedService).ToList();
         // Instances have the order of their registrations. Another container, such as Autofac, can append its own.
-        foreach (var (index, instance) in scope.ServiceProvider.GetServices<T>().Index())
+        return scope.ServiceProvider.GetServices<T>()
+            .Select((instance, index) => WithLifetime(adapt(instance), registrations.ElementAtOrDefault(index), created => adapt((T)created)));
+    }
+
+    private IModule Resolve(PlainRegistration plain)
+    {
+        if (application.Registrations.LastOrDefault(service => service.ServiceType == plain.Type && !service.IsKeyedService) is { } registration)
+            return WithLifetime(plain.Adapt(scope.ServiceProvider.GetRequiredService(plain.Type)), registration, plain.Adapt);
+
+        var constructor = ModuleConstructor.Find(plain.Type);
+        var parameters = constructor.GetParameters();
+        var services = new ModuleServices(logging, Application: application);
+        if (parameters.Any(application.NeedsScope)) return ScopedModule.Create(application.Root, Construct);
+        var module = Construct(application.Root);
+        owned.Add(module);
+        return module;
+
+        IModule Construct(IServiceProvider container)
         {
-            var module = adapt(instance);
-            yield return registrations.ElementAtOrDefault(index) is { } registration && IsPerCall(registration, instance!)
-                ? ScopedModule.Like(module, application.Root, services => adapt((T)Create(registration, services)))
-                : module;
+            var arguments = Array.ConvertAll(parameters, parameter => services.Resolve(plain.Name, parameter, container));
+            return plain.Adapt(constructor.Invoke(BindingFlags.DoNotWrapExceptions, null, arguments, null));
         }
     }
+
+    private IModule WithLifetime(IModule module, ServiceDescriptor? registration, Func<object, IModule> adapt) =>
+        registration is not null && IsPerCall(registration, ModuleInstances.InstanceOf(module)!)
+            ? ScopedModule.Like(module, application.Root, services => adapt(Create(registration, services))) : module;
 
     private bool IsPerCall(ServiceDescriptor registration, object instance)
     {
@@ -44,3 +78,6 @@ internal sealed class RegisteredModules(ApplicationServices application) : IAsyn
         return registration.Lifetime == ServiceLifetime.Scoped || parameters.Any(application.NeedsScope);
     }
 }
+
+/// <summary>A plain class that an application has added as a module or a batch handler.</summary>
+internal sealed record PlainRegistration(Type Type, string Name, Func<object, IModule> Adapt);

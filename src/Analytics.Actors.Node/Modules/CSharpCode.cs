@@ -1,3 +1,5 @@
+using Analytics.Actors.Core.Pipeline;
+
 namespace Analytics.Actors.Node.Modules;
 
 /// <summary>Everything that is needed to construct a C# module, in the node or in a worker process.</summary>
@@ -18,6 +20,8 @@ internal sealed record CSharpCode(string Name, string File, string TypeName)
 
     /// <summary>See <see cref="ModuleVersions.Declaration"/>.</summary>
     public string Declaration { get; init; } = "";
+
+    public InputSchema Inputs { get; init; } = InputSchema.Undeclared;
 
     public bool IsDeployed { get; init; }
     public bool IsHandler { get; init; }

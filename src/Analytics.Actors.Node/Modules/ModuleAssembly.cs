@@ -4,6 +4,7 @@ using System.Runtime.Loader;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Modules.Assemblies;
+using Analytics.Actors.Node.Modules.Plain;
 using Analytics.Actors.Node.Modules.Services;
 using Analytics.Actors.Node.Workers;
 using Analytics.Actors.Node.Workers.Output;
@@ -106,8 +107,12 @@ internal static class ModuleAssembly
         return new ModuleLoadException($"{path}: cannot load modules from this assembly: {cause.Message}{ModuleErrors.CausesOf(cause)}{advice}", cause);
     }
 
-    private static List<string> LibrariesOf(Type type, CSharpCode code, ModuleServices services) =>
-        [.. ModuleConstructor.LibrariesOf(type, code, services.Application)];
+    private static List<string> LibrariesOf(Type type, CSharpCode code, ModuleServices services)
+    {
+        // The node serializes the types of a plain class, so it must recognize their attributes and collections.
+        string[] ofBinding = IsPlain(type, code) ? [SharedLibraries.Json, SharedLibraries.Immutable] : [];
+        return [.. ofBinding, .. ModuleConstructor.LibrariesOf(type, code, services.Application)];
+    }
 
     private static IModule Construct(Type type, CSharpCode code, ModuleServices services, List<string>? unused)
     {
@@ -120,6 +125,7 @@ internal static class ModuleAssembly
 
     private static Func<object, IModule> AdapterOf(Type type, CSharpCode code)
     {
+        if (IsPlain(type, code)) return PlainClass.AdapterOf(type, code.Name, code.IsHandler, code.IsVectorized);
         return instance => code.IsHandler ? new HandlerModule((IBatchHandler)instance) : (IModule)instance;
     }
 
@@ -132,19 +138,18 @@ internal static class ModuleAssembly
     private static IEnumerable<Type> TypesOf(Assembly assembly) => assembly.GetExportedTypes()
         .Where(type => type is { IsAbstract: false, ContainsGenericParameters: false }).OrderBy(type => type.FullName, StringComparer.Ordinal);
 
-    private static Type ContractOf(CSharpCode code) => code.IsHandler ? typeof(IBatchHandler) : typeof(IModule);
+    private static bool IsPlain(Type type, CSharpCode code) => !type.IsAssignableTo(code.IsHandler ? typeof(IBatchHandler) : typeof(IModule));
 
     private static Type Find(Assembly assembly, CSharpCode code)
     {
         var types = TypesOf(assembly).ToList();
-        if (types.Find(candidate => candidate.FullName == code.TypeName) is { } type)
-            return IsCallable(type) ? type : throw new ModuleLoadException($"{type} does not implement {ContractOf(code)}");
+        if (types.Find(candidate => candidate.FullName == code.TypeName) is { } type) return type;
         if (assembly.GetType(code.TypeName) is not null)
             throw new ModuleLoadException($"{code.TypeName} must be public and must not be abstract, static or generic");
         var names = types.Where(IsCallable).Select(candidate => candidate.FullName!).ToList();
         var advice = names.Count > 0 ? NearestName.Suggest(code.TypeName, names) : $" and no other {(code.IsHandler ? "batch handler" : "module")}";
         throw new ModuleLoadException($"{code.File} contains no type {code.TypeName}{advice}");
 
-        bool IsCallable(Type candidate) => candidate.IsAssignableTo(ContractOf(code));
+        bool IsCallable(Type candidate) => !IsPlain(candidate, code) || PlainMethod.CandidatesIn(candidate).Count > 0;
     }
 }

@@ -68,7 +68,7 @@ internal sealed class ModuleLoader(
             modules = new Dictionary<string, (ModuleConfiguration, IModule)>(StringComparer.Ordinal);
             foreach (var module in WithCode(pipeline))
             {
-                var stays = earlier.Remove(module.Name, out var old) && old.Module is not MissingModule && IsSame(old.Made, module);
+                var stays = earlier.Remove(module.Name, out var old) && old.Module is not MissingModule && IsSame(old.Made, module, old.Module);
                 var ready = TakePrepared(module);
                 modules[module.Name] = (module, stays ? old.Module : Begin(module, ready));
                 replaced.Add(stays ? ready?.Take() : old.Module);
@@ -139,7 +139,7 @@ internal sealed class ModuleLoader(
             {
                 if (made is IVersionedModule versioned) logger.ModuleAssemblyLoaded(module.Name, versioned.Version);
                 // Another version of the pipeline may have been applied in the meantime.
-                var isCurrent = modules.TryGetValue(module.Name, out var now) && IsSame(now.Made, module);
+                var isCurrent = modules.TryGetValue(module.Name, out var now) && IsSame(now.Made, module, made);
                 Retire(isCurrent ? now.Module : made);
                 if (isCurrent) modules[module.Name] = (module, made);
             }
@@ -179,17 +179,21 @@ internal sealed class ModuleLoader(
         from module in pipeline.Modules.Values.Concat(pipeline.Handlers)
         where module is { Enabled: true, Code: not null }
         let archive = pipeline.Deployment.ArchiveOf(module.HandlerOf ?? module.Name)
-        select archive is null ? module : module with { Code = module.Code! with { DeployedFolder = Archives!.FolderOf(archive) } };
+        select module with
+        {
+            Code = archive is null ? module.Code : module.Code! with { DeployedFolder = Archives!.FolderOf(archive) },
+            Inputs = InputSchema.Of(pipeline, module),
+        };
 
     public static bool IsSame(
         IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> one, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> other) =>
         JsonSerializer.Serialize(one) == JsonSerializer.Serialize(other);
 
-    // Compares the settings that a module's processes receive at startup.
-    private static bool IsSame(ModuleConfiguration one, ModuleConfiguration other) =>
+    // Compares the settings that a module's processes receive at startup. A typed input also depends on the declared fields.
+    private static bool IsSame(ModuleConfiguration one, ModuleConfiguration other, IModule? made) =>
         (one.Code, one.Python, one.Settings, one.Pool) == (other.Code, other.Python, other.Settings, other.Pool) && one.Files.SequenceEqual(other.Files)
         && (one.SharesSettings, one.SharesFile) == (other.SharesSettings, other.SharesFile) && (one.MaxStations > 0) == (other.MaxStations > 0)
-        && Equals(one.Arrays, other.Arrays);
+        && Equals(one.Arrays, other.Arrays) && (ModuleInstances.InputOf(made) is null || one.Inputs == other.Inputs);
 
     private async Task<(IModule? Module, CodeProblem? Problem)> CheckAsync(
         ModuleConfiguration module, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> tables, bool prepares)
@@ -197,7 +201,7 @@ internal sealed class ModuleLoader(
         IModule? running;
         lock (gate)
         {
-            running = modules.TryGetValue(module.Name, out var known) && IsSame(known.Made, module) && IsSame(codeTables, tables)
+            running = modules.TryGetValue(module.Name, out var known) && IsSame(known.Made, module, known.Module) && IsSame(codeTables, tables)
                 && known.Module is RenewableModule or PythonModule { Workers.Status: { Failure: null, Version: not null } } ? known.Module : null;
         }
 
@@ -251,7 +255,8 @@ internal sealed class ModuleLoader(
 
     private PreparedModule? TakePrepared(ModuleConfiguration module)
     {
-        if (!prepared.TryGetValue(module.Name, out var found) || !IsSame(found.Declared, module) || !IsSame(found.Tables, codeTables)) return null;
+        if (!prepared.TryGetValue(module.Name, out var found)) return null;
+        if (!IsSame(found.Declared, module, found.Module) || !IsSame(found.Tables, codeTables)) return null;
         prepared.Remove(module.Name);
         found.Expiry?.Dispose();
         return found;
@@ -306,7 +311,7 @@ internal sealed class ModuleLoader(
 
         var csharp = new CSharpCode(module.Name, file, module.Code.Name)
         {
-            Folder = folder, IsDeployed = folder == module.Code.DeployedFolder,
+            Folder = folder, IsDeployed = folder == module.Code.DeployedFolder, Inputs = module.Inputs!,
             Settings = settings, Tables = tables, Files = files, Declaration = ModuleVersions.Declaration(module),
             IsHandler = module.HandlerOf is not null, IsVectorized = module.MaxStations > 0, SharesSettings = module.SharesSettings,
         };

@@ -30,7 +30,8 @@ internal static class ModuleVersions
         var module = loaded is null ? ModuleAssembly.Create(code, services, unused) : ModuleAssembly.CreateAgain(loaded, code, services, unused);
         try
         {
-            if (VectorizedCode.Mismatch(code.IsVectorized, module) is { } mismatch) throw new ModuleLoadException(mismatch);
+            if (ModuleDeclaration.Mismatch(module, code.IsVectorized, code.Inputs) is { } mismatch) throw new ModuleLoadException(mismatch);
+            ModuleInstances.InputOf(module)?.Expect(code.Inputs);
             if (hashes.Zip(HashFiles(code.Files)).FirstOrDefault(pair => pair.First != pair.Second).First.Name is { } changed)
                 throw ModuleLoadException.InFiles($"{changed} changed while the module was loading. Try again when the file is complete");
         }

@@ -58,12 +58,15 @@ public sealed class PipelineRun
     {
         var pipeline = InputFiles.Pipeline(pipelineFile);
         var run = new PipelineRun(pipeline);
-        await using var loaded = LocalModules.Load(pipeline, CodeOptions.Beside(pipelineFile), Console.Error);
+        // The code of a replaced module need not have been built.
+        var toLoad = pipeline.Modules.ToDictionary(
+            entry => entry.Key, entry => modules.Any(given => given.Name == entry.Key) ? entry.Value with { Code = null } : entry.Value);
+        await using var loaded = LocalModules.Load(pipeline with { Modules = toLoad }, CodeOptions.Beside(pipelineFile), Console.Error);
         var all = new Dictionary<string, IModule>(loaded.ByName, StringComparer.Ordinal);
         foreach (var module in modules)
         {
             if (pipeline.Modules.GetValueOrDefault(module.Name) is { } declared
-                && Workers.VectorizedCode.Mismatch(declared.MaxStations > 0, module) is { } mismatch)
+                && ModuleDeclaration.Mismatch(module, declared, pipeline) is { } mismatch)
                 throw new ModuleLoadException($"Cannot run module {module.Name}: {mismatch}.");
         }
 
@@ -73,6 +76,7 @@ public sealed class PipelineRun
             all[module.Name] = ModuleVersions.WithVersion(module, loaded.CreateLog(module.Name));
         }
 
+        ModuleDeclaration.Announce(all, pipeline);
         run.Process(all, records);
         return run;
     }

@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Pipeline;
 
 namespace Analytics.Actors.Node.Workers;
 
@@ -26,6 +27,19 @@ internal interface IModuleAdapter : IModule
 
     /// <summary>The object to dispose when the code is replaced. Null if each call has its own.</summary>
     object? Instance { get; }
+
+    /// <summary>Null if the class reads the raw input.</summary>
+    ITypedInput? Input => null;
+}
+
+/// <summary>The input type of a plain class.</summary>
+internal interface ITypedInput
+{
+    /// <summary>Returns why a pipeline with these fields cannot supply the type, or null.</summary>
+    string? Mismatch(InputSchema schema);
+
+    /// <summary>Announces the fields of the next calls. They must have no <see cref="Mismatch"/>.</summary>
+    void Expect(InputSchema schema);
 }
 
 internal static class ModuleInstances
@@ -35,6 +49,15 @@ internal static class ModuleInstances
 
     /// <inheritdoc cref="IModuleAdapter.Instance"/>
     public static object? InstanceOf(IModule module) => module is IModuleAdapter adapter ? adapter.Instance : module;
+
+    public static ValueTask DisposeAsync(IModule module)
+    {
+        if (InstanceOf(module) is IAsyncDisposable instance) return instance.DisposeAsync();
+        (InstanceOf(module) as IDisposable)?.Dispose();
+        return default;
+    }
+
+    public static ITypedInput? InputOf(IModule? module) => (((module as IVersionedModule)?.Code ?? module) as IModuleAdapter)?.Input;
 
     public static WorkerLog? LogOf(IModule? module) => (module as WorkerModule)?.Log ?? (module as IVersionedModule)?.Log;
 

@@ -22,7 +22,7 @@ internal static class VectorizedCode
     {
         (true, not VectorizedModule and var code) =>
             $"the pipeline declares the module as \"vectorized\", but {ModuleInstances.TypeOf(code).Name} takes one station per call. "
-            + $"Derive the class from {typeof(VectorizedModule).FullName}, or remove \"vectorized\"",
+            + $"Take and return dictionaries by station id, derive the class from {typeof(VectorizedModule).FullName}, or remove \"vectorized\"",
         (false, VectorizedModule code) => $"{ModuleInstances.TypeOf(code).Name} is a vectorized module. Add \"vectorized\": true to the module in the pipeline",
         _ => null,
     };

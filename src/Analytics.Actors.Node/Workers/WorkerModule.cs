@@ -56,7 +56,7 @@ internal class WorkerModule : IExecutorModule, IRenewable, IAsyncDisposable
     }
 }
 
-/// <summary>The exception for a call that has failed in a worker process, or has not started. The message is the first line of the error.</summary>
+/// <summary>The exception for a call that has failed in a worker process or outside the module's code. The message is the whole error.</summary>
 internal sealed class ModuleCallException(string message) : Exception(message)
 {
     public static ModuleCallException Replaced() => new("the module was reloaded before the call started. Repeat the call");

@@ -91,6 +91,7 @@ internal sealed class NodeModules(ModuleLoader loader, CodeCache archives, NodeD
             if (hasSameTables && builtIn is SampleModule && found.GetValueOrDefault(name) is SampleModule) found[name] = builtIn;
         foreach (var (name, problem) in Mismatches(next)) found[name] = new MissingModule(name, problem);
         foreach (var (name, module) in loader.Use(next)) found[name] = module;
+        ModuleDeclaration.Announce(found, next);
         archives.Activate(next.Deployment);
         pipeline = next;
         all = found;
@@ -157,7 +158,7 @@ internal sealed class NodeModules(ModuleLoader loader, CodeCache archives, NodeD
     {
         foreach (var declared in of.Modules.Values.Where(module => module is { Enabled: true, Code: null }))
         {
-            if (dependencies.Modules.GetValueOrDefault(declared.Name) is { } code && VectorizedCode.Mismatch(declared.MaxStations > 0, code) is { } problem)
+            if (dependencies.Modules.GetValueOrDefault(declared.Name) is { } code && ModuleDeclaration.Mismatch(code, declared, of) is { } problem)
                 yield return new CodeProblem(declared.Name, problem);
         }
     }

@@ -25,13 +25,14 @@ internal sealed record ModuleServices(ILoggerFactory Logging, WorkerLog? Log = n
     }
 
     /// <param name="scope">The application's services for one call, or null for its root container.</param>
-    public object Resolve(string module, ParameterInfo parameter, IServiceProvider? scope)
+    public object? Resolve(string module, ParameterInfo parameter, IServiceProvider? scope)
     {
         var type = parameter.ParameterType;
         if (IsOfApplication(parameter) || !IsOfNode(type))
         {
             var container = scope ?? Application!.Root;
-            return ApplicationServices.KeyOf(parameter) is { } key ? container.GetRequiredKeyedService(type, key) : container.GetRequiredService(type);
+            if (ApplicationServices.KeyOf(parameter) is { } key) return container.GetRequiredKeyedService(type, key);
+            return parameter.HasDefaultValue ? container.GetService(type) ?? parameter.DefaultValue : container.GetRequiredService(type);
         }
 
         if (type == typeof(TimeProvider)) return TimeProvider.System;

@@ -16,11 +16,14 @@ internal sealed class ScopedModule : IModuleAdapter
         this.create = create;
         Name = sample.Name;
         UserType = ModuleInstances.TypeOf(sample);
+        Input = ModuleInstances.InputOf(sample);
     }
 
     public string Name { get; }
 
     public Type UserType { get; }
+
+    public ITypedInput? Input { get; }
 
     public object? Instance => null;
 
@@ -49,9 +52,7 @@ internal sealed class ScopedModule : IModuleAdapter
         }
         finally
         {
-            var instance = ModuleInstances.InstanceOf(module);
-            if (instance is IAsyncDisposable asynchronous) await asynchronous.DisposeAsync().ConfigureAwait(false);
-            else (instance as IDisposable)?.Dispose();
+            await ModuleInstances.DisposeAsync(module).ConfigureAwait(false);
         }
     }
 
@@ -60,6 +61,8 @@ internal sealed class ScopedModule : IModuleAdapter
         public override string Name => scoped.Name;
 
         public Type UserType => scoped.UserType;
+
+        public ITypedInput? Input => scoped.Input;
 
         public object? Instance => null;
 

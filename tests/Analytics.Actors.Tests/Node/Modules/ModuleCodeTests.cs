@@ -172,7 +172,7 @@ public sealed class ModuleCodeTests : IDisposable
     public void A_type_that_is_not_a_module_is_rejected_and_a_similar_name_is_suggested()
     {
         Should.Throw<ModuleLoadException>(() => Make(typeof(UserModule), """{"a": 1}""")).Message.ShouldContain("accepts no settings");
-        Should.Throw<ModuleLoadException>(() => Make(typeof(ModuleCodeTests), null)).Message.ShouldContain("does not implement");
+        Should.Throw<ModuleLoadException>(() => Make(typeof(ModuleCodeTests), null)).Message.ShouldContain("one public method named Call or CallAsync");
         Should.Throw<ModuleLoadException>(() =>
             ModuleAssembly.Create(new("m", typeof(UserModule).Assembly.Location, "Analytics.Actors.Tests.Node.Modules.UserModul"), ModuleServices.None)).Message
             .ShouldContain("Did you mean \"Analytics.Actors.Tests.Node.Modules.UserModule\"?");

@@ -1,0 +1,86 @@
+using System.Reflection;
+using System.Text.Json;
+using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Pipeline;
+
+namespace Analytics.Actors.Node.Modules.Plain.Binding;
+
+/// <summary>A constructor parameter, a property or a field that receives one field of the input.</summary>
+/// <param name="ExactName">The name from <c>[JsonPropertyName]</c>, or null.</param>
+internal sealed record BoundMember(string Name, string? ExactName, ValueReader Reader, bool AllowsNull)
+{
+    private const int ListedNamesMax = 12;
+
+    /// <summary>The name of the field that the member prefers to all others.</summary>
+    public string UsualName { get; } = ExactName ?? JsonNamingPolicy.CamelCase.ConvertName(Name);
+
+    public ParameterInfo? Parameter { get; init; }
+
+    public Action<object, object?>? Set { get; init; }
+
+    public bool IsOptional => AllowsNull || Parameter is { HasDefaultValue: true };
+
+    /// <summary>Removes letter case and separators, so that <c>PeakKw</c> equals <c>peak_kw</c>.</summary>
+    public static string Normalize(string name) => string.Concat(name.Where(char.IsLetterOrDigit).Select(char.ToLowerInvariant));
+
+    /// <summary>Returns the name of the member's field, or null.</summary>
+    /// <exception cref="BindingException">Several fields match equally well.</exception>
+    public string? FindIn(IReadOnlyCollection<string> names)
+    {
+        if (names.Contains(UsualName)) return UsualName;
+        if (ExactName is not null) return null;
+        if (names.Contains(Name)) return Name;
+        var normalized = Normalize(Name);
+        var alike = names.Where(name => Normalize(name) == normalized).Distinct().ToList();
+        return alike.Count <= 1 ? alike.FirstOrDefault()
+            : throw new BindingException($"matches the fields \"{alike[0]}\" and \"{alike[1]}\". Select one with [JsonPropertyName]");
+    }
+
+    /// <summary>Returns the argument for a field that has no value.</summary>
+    public object? ForNull()
+    {
+        if (AllowsNull) return null;
+        if (Reader.Type == typeof(JsonElement)) return JsonElement.Parse("null");
+        return IsOptional ? Parameter!.DefaultValue : throw BindingException.Missing(Reader.Type);
+    }
+
+    /// <summary>Returns the argument for a field that does not exist.</summary>
+    /// <param name="cause">A sentence that may explain the absence, with its leading period.</param>
+    public object? ForAbsent(IReadOnlyCollection<string> names, string cause = "")
+    {
+        if (Parameter is { HasDefaultValue: true }) return Parameter.DefaultValue;
+        return AllowsNull ? null : throw BindingException.Missing(Reader.Type, $"matches no field ({Alternatives(names)}){cause}");
+    }
+
+    /// <summary>Returns the declared field of the member, or null if only a record can show whether it exists.</summary>
+    /// <exception cref="BindingException">The pipeline cannot supply the member.</exception>
+    public InputField? Check(InputSchema schema)
+    {
+        var names = schema.Fields.Select(field => field.Name).ToList();
+        try
+        {
+            if (FindIn(names) is not { } name)
+            {
+                return schema.IsOpen ? null
+                    : throw new BindingException($"is no field of the module's topics ({Alternatives(names)}). Rename the property, or declare the field");
+            }
+
+            var declared = schema.Fields[names.IndexOf(name)];
+            return Reader.Accepts(declared) ? declared : throw new BindingException(
+                $"has the type {TypeNames.Of(Reader.Type)}, which does not fit the field \"{name}\". Declare it as {NaturalTypes.Of(declared)}");
+        }
+        catch (BindingException wrong)
+        {
+            wrong.Prepend($".{Name}");
+            throw;
+        }
+    }
+
+    public string Alternatives(IReadOnlyCollection<string> names)
+    {
+        if (NearestName.Find(UsualName, names) is { } nearest) return $"did you mean \"{nearest}\"?";
+        if (names.Count == 0) return "the object is empty";
+        return $"the fields are {string.Join(", ", names.Take(ListedNamesMax))}{(names.Count > ListedNamesMax ? " and others" : "")}";
+    }
+}

@@ -1,0 +1,25 @@
+using Analytics.Actors.Core.Pipeline;
+
+namespace Analytics.Actors.Node.Modules.Plain.Binding;
+
+/// <summary>Spells the C# type that suits a declared field, for messages and generated code.</summary>
+internal static class NaturalTypes
+{
+    /// <param name="objectType">The type for an object.</param>
+    public static string Of(InputField field, string objectType = "JsonElement")
+    {
+        var element = field.Type switch
+        {
+            FieldType.Number => "double",
+            FieldType.Text => "string",
+            FieldType.Boolean => "bool",
+            FieldType.Time or FieldType.LocalTime => "DateTime",
+            FieldType.Object => objectType,
+            // Only keys have no type and yet always a value.
+            _ => field.IsAlwaysPresent ? "string" : "JsonElement",
+        };
+        var canHoldMissing = element is "double" or "JsonElement";
+        var hasNullElements = field is { ListDepth: > 0, IsAlwaysPresent: false, Content: null } && !canHoldMissing;
+        return $"{element}{(hasNullElements ? "?" : "")}{string.Concat(Enumerable.Repeat("[]", field.ListDepth))}";
+    }
+}

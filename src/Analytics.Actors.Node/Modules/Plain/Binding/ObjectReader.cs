@@ -1,0 +1,71 @@
+using System.Reflection;
+using System.Text.Json;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Windows;
+
+namespace Analytics.Actors.Node.Modules.Plain.Binding;
+
+/// <summary>Creates a record or a class from the fields of an object.</summary>
+/// <param name="constructor">Null for a struct without one.</param>
+internal sealed class ObjectReader(Type type, ConstructorInfo? constructor) : ValueReader(type)
+{
+    private readonly ConstructorInvoker? invoker = constructor is null ? null : ConstructorInvoker.Create(constructor);
+    private readonly int parameterCount = constructor?.GetParameters().Length ?? 0;
+    private readonly List<BoundMember> members = [];
+
+    /// <summary>The parameters of the constructor, followed by the other members.</summary>
+    public IReadOnlyList<BoundMember> Members => members;
+
+    /// <summary>A member can have the type of its owner, so the reader exists before its members.</summary>
+    public void Add(BoundMember member) => members.Add(member);
+
+    /// <param name="read">Returns the value of the member with an index.</param>
+    public object Create<TSource>(TSource source, Func<TSource, BoundMember, int, object?> read)
+    {
+        var values = new object?[members.Count];
+        for (var index = 0; index < values.Length; index++)
+        {
+            try
+            {
+                values[index] = read(source, members[index], index);
+            }
+            catch (BindingException wrong)
+            {
+                wrong.Prepend($".{members[index].Name}");
+                throw;
+            }
+        }
+
+        var created = invoker?.Invoke(values.AsSpan(0, parameterCount)) ?? Activator.CreateInstance(Type)!;
+        for (var index = parameterCount; index < values.Length; index++) members[index].Set!(created, values[index]);
+        return created;
+    }
+
+    public override object? Read(InputFragment fragment, string name) =>
+        fragment is NestedFragment { Inner: var inner } ? Create(inner, ReadField) : base.Read(fragment, name);
+
+    public override bool Accepts(InputField field)
+    {
+        if (field is not { ListDepth: 0, Type: FieldType.Any or FieldType.Object }) return false;
+        foreach (var member in members) member.Check(field.Content ?? InputSchema.Undeclared);
+        return true;
+    }
+
+    protected override object Convert(JsonElement value) =>
+        value.ValueKind == JsonValueKind.Object ? Create(value, ReadProperty) : throw BindingException.WrongType(value, Type);
+
+    private static object? ReadField(InputFragment fields, BoundMember member, int index) =>
+        member.FindIn(fields.Names) is { } name ? member.Reader.Read(fields, name) ?? member.ForNull() : member.ForAbsent(fields.Names);
+
+    private static object? ReadProperty(JsonElement owner, BoundMember member, int index)
+    {
+        if (!owner.TryGetProperty(member.UsualName, out var value))
+        {
+            var names = owner.EnumerateObject().Select(property => property.Name).ToList();
+            if (member.FindIn(names) is not { } name) return member.ForAbsent(names);
+            value = owner.GetProperty(name);
+        }
+
+        return member.Reader.Read(value) ?? member.ForNull();
+    }
+}

@@ -1,0 +1,103 @@
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Modules.States;
+using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Node.Workers.Output;
+
+namespace Analytics.Actors.Node.Modules.Plain;
+
+/// <summary>Reads and writes the parameter <c>state</c> of a plain class. A state that would not survive fails its call.</summary>
+internal sealed class PlainState
+{
+    // The format is that of WithSerializedState, so a module keeps its states when it becomes a plain class.
+    private static readonly JsonSerializerOptions Lenient = StateSerializer.Extend(new JsonSerializerOptions { PropertyNameCaseInsensitive = true });
+    private static readonly JsonSerializerOptions Strict = new(Lenient) { UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow };
+    private static readonly byte[] Empty = "{}"u8.ToArray();
+
+    /// <param name="canBeReplaced">True if the module can also return another object.</param>
+    /// <exception cref="ModuleLoadException">The type cannot keep a state.</exception>
+    public PlainState(Type type, bool canBeReplaced)
+    {
+        Type = type;
+        if (!canBeReplaced && (type.IsValueType || IsImmutable(type, [])))
+            throw new ModuleLoadException($"the method cannot change a state of type {TypeNames.Of(type)} in place. Use a class with settable members");
+        try
+        {
+            Write(JsonSerializer.Deserialize(Empty, type, Strict));
+        }
+        catch (Exception wrong) when (wrong is JsonException || StateSerializer.IsUnsupportedType(wrong))
+        {
+            throw new ModuleLoadException(
+                $"a state starts as the JSON object {{}}, which does not fit {TypeNames.Of(type)}. Use a class without required members. {Sentence(wrong)}");
+        }
+        catch (ModuleCallException lossy)
+        {
+            throw new ModuleLoadException(lossy.Message);
+        }
+    }
+
+    public Type Type { get; }
+
+    /// <exception cref="ModuleCallException">The stored state does not fit the type.</exception>
+    public object Read(ModuleInput input)
+    {
+        var json = input.State.IsEmpty ? Empty : input.State.Span;
+        try
+        {
+            return JsonSerializer.Deserialize(json, Type, Strict)!;
+        }
+        catch (JsonException unmapped)
+        {
+            var state = ReadKnownMembers(json);
+            ModuleScope.Current?.Lost($"state{unmapped.Path?.TrimStart('$')}",
+                $"is stored, but {TypeNames.Of(Type)} has no such member, so it is deleted. After a rename, keep the old name with [JsonPropertyName]");
+            return state;
+        }
+    }
+
+    /// <param name="state">Null deletes the state.</param>
+    /// <exception cref="ModuleCallException">The next call would receive another state.</exception>
+    public byte[] Write(object? state)
+    {
+        if (state is null) return Empty;
+        byte[] json;
+        try
+        {
+            json = JsonSerializer.SerializeToUtf8Bytes(state, Type, Lenient);
+        }
+        catch (Exception wrong) when (wrong is JsonException || StateSerializer.IsUnsupportedType(wrong))
+        {
+            throw new ModuleCallException($"the state cannot be stored. Change the member's type, or add [JsonIgnore]. {Sentence(wrong)}");
+        }
+
+        var loss = StateSerializer.FindLoss(state, () => JsonSerializer.Deserialize(json, Type, Lenient));
+        return loss is null ? json : throw new ModuleCallException($"the {loss}");
+    }
+
+    private static string Sentence(Exception failure) => failure.Message.TrimEnd('.');
+
+    // An assignment such as "state = state with { Count = 2 }" compiles, but does not reach the node.
+    private static bool IsImmutable(Type type, HashSet<Type> seen)
+    {
+        if (type.IsValueType || type == typeof(string) || type == typeof(object) || !seen.Add(type)) return true;
+        if (type.Namespace == "System.Collections.Immutable" || type.Name.StartsWith("IReadOnly", StringComparison.Ordinal)) return true;
+        if (type.IsArray || type.IsInterface) return false;
+        return IsImmutable(type.BaseType!, seen) && type.GetFields(RestorableMembers.Declared).All(one => one.IsInitOnly && IsImmutable(one.FieldType, seen));
+    }
+
+    private object ReadKnownMembers(ReadOnlySpan<byte> json)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize(json, Type, Lenient)!;
+        }
+        catch (JsonException wrong)
+        {
+            throw new ModuleCallException($"the stored state{wrong.Path?.TrimStart('$')} does not fit {TypeNames.Of(Type)}. "
+                + "Restore the member's previous type, or run \"analytics modules reset-state\"");
+        }
+    }
+}
