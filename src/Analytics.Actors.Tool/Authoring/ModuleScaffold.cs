@@ -18,6 +18,11 @@ internal static class ModuleScaffold
 {
     private const string Topic = "SCHEDULE-STATION-REALTIME-DATA";
 
+    private static readonly string[] TakenTypes =
+        ["AppContext", "Assert", "Call", "DateTime", "File", "JsonElement", "Path", "PipelineRun", "PlainModule", "ResultOf", "Task"];
+
+    private static readonly JsonReaderOptions WithComments = new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
+
     /// <param name="named">The pipeline file, or null for the one in the current directory. If that has none, the program's bundled
     /// configuration is copied there.</param>
     /// <returns>A description of the written files and the next steps.</returns>
@@ -28,7 +33,15 @@ internal static class ModuleScaffold
         if (pipelineFile is not null)
             return Write(name, language, isVectorized, InputFiles.Pipeline(pipelineFile), InputFiles.Json(pipelineFile), pipelineFile);
         var text = ZoneKey.Set(InputFiles.Json(InputFiles.ShippedPipeline), ZoneKey.Local);
-        var written = Write(name, language, isVectorized, InputFiles.Pipeline(InputFiles.ShippedPipeline), text, InputFiles.PipelinePath);
+        var shipped = InputFiles.Pipeline(InputFiles.ShippedPipeline);
+        if (language == ModuleLanguage.CSharp)
+        {
+            foreach (var module in shipped.Modules.Values.Where(module => module.Code?.Language == ModuleLanguage.Python))
+                text = RemoveModule(text, module.Name);
+            shipped = ConfigurationFile.ReadPipeline(text, InputFiles.ShippedPipeline).Configuration!;
+        }
+
+        var written = Write(name, language, isVectorized, shipped, text, InputFiles.PipelinePath);
         ProjectFiles.AddNodeFiles();
         return $"Created {InputFiles.PipelinePath} (topics and modules) and {InputFiles.NodeConfigPath} (a local node).\n"
             + $"{ProjectFiles.DescribeLocalZone()}\n{written}";
@@ -51,9 +64,11 @@ internal static class ModuleScaffold
             ?? pipeline.Topics.Keys.FirstOrDefault()
             ?? throw new BadArgumentsException($"{pipelineFile} declares no topic for a module to read.");
         var type = Template.TypeName(name);
+        if (language == ModuleLanguage.CSharp && TakenTypes.Contains(type))
+            throw new BadArgumentsException($"The class {type} would conflict with a name in the generated code. Choose another name.");
         var folder = Path.Combine(Path.GetDirectoryName(pipelineFile) ?? "", CodeOptions.DefaultFolder);
         var (code, files, next) = language == ModuleLanguage.Python
-            ? Python(name, folder, isVectorized) : CSharp(type, name, folder, isVectorized);
+            ? Python(name, folder, isVectorized) : CSharp(type, name, folder, new CSharpSources(name, pipeline.Topics[topic], isVectorized));
         var entry = $$"""
             "{{name}}": { "topics": ["{{topic}}"], "code": "{{code}}"{{(isVectorized ? ", \"vectorized\": true" : "")}} }
             """;
@@ -73,6 +88,21 @@ internal static class ModuleScaffold
         File.WriteAllText(pipelineFile, text);
         return $"Created {string.Join(", ", files.Select(file => file.Path))}.\nAdded {name} to {pipelineFile}.\n"
             + $"Next steps:\n{string.Join('\n', next.Concat(NextSteps(name, pipelineFile, pipeline.Topics[topic])).Select(line => "  " + line))}";
+    }
+
+    // Removes a module of the shipped pipeline, with the comma and the comments before it. The first module there is built in.
+    private static string RemoveModule(string text, string name)
+    {
+        var bytes = Encoding.UTF8.GetBytes(text);
+        var reader = new Utf8JsonReader(bytes, WithComments);
+        for (var previousEnd = 0; reader.Read(); previousEnd = (int)reader.BytesConsumed)
+        {
+            if (reader.CurrentDepth != 2 || reader.TokenType != JsonTokenType.PropertyName || !reader.ValueTextEquals(name)) continue;
+            reader.Skip();
+            return Encoding.UTF8.GetString([.. bytes[..previousEnd], .. bytes[(int)reader.BytesConsumed..]]);
+        }
+
+        return text;
     }
 
     // Returns false if Python is not installed, because the name cannot be checked then.
@@ -97,8 +127,7 @@ internal static class ModuleScaffold
     internal static string AddEntry(string text, string section, string entry, bool hasOthers)
     {
         var bytes = Encoding.UTF8.GetBytes(text);
-        var reader = new Utf8JsonReader(
-            bytes, new JsonReaderOptions { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true });
+        var reader = new Utf8JsonReader(bytes, WithComments);
         while (reader.Read())
         {
             if (reader.CurrentDepth != 1 || reader.TokenType != JsonTokenType.PropertyName || !reader.ValueTextEquals(section)
@@ -122,16 +151,16 @@ internal static class ModuleScaffold
             [$"python3 -m unittest discover {folder}"]);
 
     private static (string Code, IReadOnlyList<(string Path, string Content)> Files, IReadOnlyList<string> Next) CSharp(
-        string type, string name, string folder, bool isVectorized)
+        string type, string name, string folder, CSharpSources sources)
     {
         var project = Path.Combine(folder, type);
         var tests = Path.Combine(folder, $"{type}.Tests");
         return ($"csharp:{type}/bin/{type}.dll#Modules.{type}",
             [
                 (Path.Combine(project, $"{type}.csproj"), Template.Read("Module.csproj", name, Core(project))),
-                (Path.Combine(project, $"{type}.cs"), Template.Read(isVectorized ? "VectorizedModule.cs" : "Module.cs", name)),
+                (Path.Combine(project, $"{type}.cs"), sources.Module),
                 (Path.Combine(tests, $"{type}.Tests.csproj"), Template.Read("ModuleTests.csproj", name, TestKit(tests))),
-                (Path.Combine(tests, $"{type}Tests.cs"), Template.Read(isVectorized ? "VectorizedModuleTests.cs" : "ModuleTests.cs", name)),
+                (Path.Combine(tests, $"{type}Tests.cs"), sources.Tests),
             ],
             [
                 .. ProgramName.IsInstalled
@@ -185,6 +214,7 @@ internal static class ModuleScaffold
         ? FromPackage($"""Include="Analytics.Actors.Node" Version="{ProductVersion.Text}" """.TrimEnd())
         : FromProgram(project,
             """<Reference Include="$(AnalyticsHome)/Analytics.Actors.*.dll" />""",
+            """<Reference Include="$(AnalyticsHome)/System.Diagnostics.DiagnosticSource*.dll" />""",
             """<None Include="$(AnalyticsHome)/python/**/*.py" LinkBase="python" CopyToOutputDirectory="PreserveNewest" />""",
             """<None Include="$(AnalyticsHome)/cluster-config/modules/*.dll" LinkBase="cluster-config/modules" CopyToOutputDirectory="PreserveNewest" />""");
 }
