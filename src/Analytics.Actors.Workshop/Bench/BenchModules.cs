@@ -63,6 +63,24 @@ public sealed class MeanFee : SynchronousModule
         ModuleResult.Write(writer => writer.WriteNumber("fee", input.GetElement("mean").GetDouble() * ListWorkload.Price));
 }
 
+/// <summary><see cref="WindowMean"/> as a plain class.</summary>
+public sealed class PlainMean
+{
+    public Result Call(Input input) => new(input.Kw.Average());
+
+    public sealed record Input(double[] Kw);
+
+    public sealed record Result(double Mean);
+}
+
+/// <summary><see cref="MeanFee"/> as a plain class.</summary>
+public sealed class PlainFee
+{
+    public Result Call(PlainMean.Result input) => new(input.Mean * ListWorkload.Price);
+
+    public sealed record Result(double Fee);
+}
+
 /// <summary>The ShuffleBench consumer. Its state is the last record that it received, and every tenth match requests an output.</summary>
 internal sealed class ShuffleConsumer : SynchronousModule
 {

@@ -39,7 +39,7 @@ public class KafkaStreamsBenchTests
 
         var figures = JsonNode.Parse(bench.Output)!.AsArray().ToDictionary(figure => (string)figure!["variant"]!, figure => figure!);
         figures.Keys.Count(name => !name.EndsWith("brokers", StringComparison.Ordinal)).ShouldBe((4 * 5) + 2);
-        foreach (var name in (string[])["main", "main-python"])
+        foreach (var name in (string[])["main", "main-plain", "main-python"])
             ((double)figures[$"{name}, exactly-once: results"]["value"]!).ShouldBe(2 * 2_800);
         foreach (var (name, figure) in figures) ((double)figure["ratio"]!).ShouldBePositive(name);
         ((double)figures["uc2, exactly-once: results"]["value"]!).ShouldBeGreaterThanOrEqualTo(10 * 5);

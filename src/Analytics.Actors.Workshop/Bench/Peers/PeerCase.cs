@@ -20,7 +20,7 @@ internal sealed record PeerCase(
     // Both programs keep 168 hours, and their last result must cover the whole run.
     private const int BlocksMax = 27;
 
-    public static IReadOnlyList<string> Names { get; } = ["main", "main-python", "uc2", "ocpp"];
+    public static IReadOnlyList<string> Names { get; } = ["main", "main-plain", "main-python", "uc2", "ocpp"];
 
     /// <summary>The partition count of all topics.</summary>
     public int Partitions { get; private init; } = 16;
@@ -39,15 +39,19 @@ internal sealed record PeerCase(
     {
         "uc2" => Uc2(options.Stations ?? DefaultStations, options.Records, ((nowMs / MinuteMs) - 1) * MinuteMs),
         "ocpp" => Ocpp(options.Stations ?? DefaultStations, options.Records, ((nowMs / HourMs) - 1) * HourMs),
-        _ => MainJob(options.Stations ?? MainStations, options.Records ?? MainRecords, name == "main-python", nowMs - MinuteMs),
+        _ => MainJob(options.Stations ?? MainStations, options.Records ?? MainRecords, name, nowMs - MinuteMs),
     };
 
-    private static PeerCase MainJob(int stations, int records, bool isPython, long endMs)
+    private static PeerCase MainJob(int stations, int records, string name, long endMs)
     {
         var workload = new ListWorkload(stations, MainWindow, new WorkloadOptions { StartMs = endMs - (records * 1_000L) });
-        var pipeline = isPython
-            ? workload.PipelineWith("python:main_job:mean", "python:main_job:fee")
-            : workload.PipelineWith(CodeOf(typeof(WindowMean)), CodeOf(typeof(MeanFee)));
+        var isPython = name == "main-python";
+        var pipeline = name switch
+        {
+            "main" => workload.PipelineWith(CodeOf(typeof(WindowMean)), CodeOf(typeof(MeanFee))),
+            "main-plain" => workload.PipelineWith(CodeOf(typeof(PlainMean)), CodeOf(typeof(PlainFee))),
+            _ => workload.PipelineWith("python:main_job:mean", "python:main_job:fee"),
+        };
         static JobResult Result(JsonNode upload)
         {
             var results = upload["stations"]!.AsArray();

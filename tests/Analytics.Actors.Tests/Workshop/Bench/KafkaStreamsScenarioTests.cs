@@ -16,8 +16,8 @@ public sealed class KafkaStreamsScenarioTests : IDisposable
 
     [Theory]
     [InlineData("Start Apache Kafka, and pass --bootstrap HOST:PORT.")]
-    [InlineData("--cases: unknown case \"small\". Available cases: main, main-python, uc2, ocpp.", "--cases", "uc2,small")]
-    [InlineData("unknown case \"huge\". Available cases: small, large, week, main, main-python, uc2, ocpp.", "fleet", "--cases", "uc2,small,huge")]
+    [InlineData("--cases: unknown case \"small\". Available cases: main, main-plain, main-python, uc2, ocpp.", "--cases", "uc2,small")]
+    [InlineData("unknown case \"huge\". Available cases: small, large, week, main, main-plain, main-python, uc2, ocpp.", "fleet", "--cases", "uc2,small,huge")]
     [InlineData("needs --kafka-libs FOLDER. Download Apache Kafka", "--bootstrap", "127.0.0.1:1")]
     [InlineData("--kafka-libs absent: The folder does not exist.", "--bootstrap", "127.0.0.1:1", "--kafka-libs", "absent")]
     public async Task A_missing_requirement_is_refused(string message, params string[] arguments)
