@@ -38,7 +38,7 @@ public class KafkaStreamsBenchTests
         (await bench.ExitAsync(TimeSpan.FromMinutes(8))).ShouldBe(0, bench.State());
 
         var figures = JsonNode.Parse(bench.Output)!.AsArray().ToDictionary(figure => (string)figure!["variant"]!, figure => figure!);
-        figures.Keys.Count(name => !name.EndsWith("brokers", StringComparison.Ordinal)).ShouldBe((4 * 5) + 2);
+        figures.Keys.Count(name => !name.EndsWith("brokers", StringComparison.Ordinal)).ShouldBe((5 * 5) + 3);
         foreach (var name in (string[])["main", "main-plain", "main-python"])
             ((double)figures[$"{name}, exactly-once: results"]["value"]!).ShouldBe(2 * 2_800);
         foreach (var (name, figure) in figures) ((double)figure["ratio"]!).ShouldBePositive(name);
