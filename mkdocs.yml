@@ -44,6 +44,7 @@ nav:
       - kafka.md
   - Modules:
       - tutorial.md
+      - csharp-tutorial.md
       - modules.md
       - model-tutorial.md
       - rehearsals.md
@@ -73,6 +74,7 @@ nav:
       - reference/telemetry.md
       - reference/table-formats.md
       - reference/module-runtime.md
+      - reference/csharp-modules.md
       - reference/evaluation.md
       - reference/module-settings.md
       - reference/metrics.md
