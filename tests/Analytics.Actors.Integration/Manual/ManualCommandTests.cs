@@ -26,6 +26,7 @@ public class ManualCommandTests
     [InlineData("README.md")]
     [InlineData("docs/quickstart.md")]
     [InlineData("docs/tutorial.md")]
+    [InlineData("docs/csharp-tutorial.md")]
     [InlineData("docs/migration.md")]
     [InlineData("docs/raw-telemetry.md")]
     [InlineData("docs/recipes.md")]

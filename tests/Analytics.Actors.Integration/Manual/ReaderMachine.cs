@@ -11,11 +11,25 @@ namespace Analytics.Actors.Integration.Manual;
 [SupportedOSPlatform("linux")]
 internal sealed class ReaderMachine : IDisposable
 {
+    // A page uses this address for an HTTP service that the reader starts.
+    private const string PrintedServiceAddress = "127.0.0.1:5080";
+
     // The suite "manual" installs the wheel in this virtual environment.
     private static readonly string? Venv = Environment.GetEnvironmentVariable("ANALYTICS_TEST_VENV");
 
+    private static readonly (string Name, string Value)[] DotnetEnvironment =
+    [
+        // NuGet prefers this variable to HOME, so it finds the real user's configuration and package cache.
+        ("DOTNET_CLI_HOME", Environment.GetEnvironmentVariable("DOTNET_CLI_HOME") ?? Environment.GetFolderPath(Environment.SpecialFolder.UserProfile)),
+        // Build servers would outlive the test.
+        ("MSBUILDDISABLENODEREUSE", "1"), ("DOTNET_CLI_USE_MSBUILD_SERVER", "0"), ("UseSharedCompilation", "false"),
+        // The SDK and ONNX Runtime send telemetry by default.
+        ("DOTNET_CLI_TELEMETRY_OPTOUT", "1"), ("ORT_DISABLE_TELEMETRY", "1"),
+        ("DOTNET_CLI_UI_LANGUAGE", "en"),
+    ];
+
     private readonly TestFolder home = new();
-    private readonly ReservedPort brokerPort = new(), httpPort = new();
+    private readonly ReservedPort brokerPort = new(), httpPort = new(), servicePort = new();
     private readonly List<AnalyticsProcess> terminals = [];
     private readonly string page;
     private readonly (string Name, string Value)[] environment;
@@ -33,7 +47,7 @@ internal sealed class ReaderMachine : IDisposable
             ("HOME", home.Path), ("PATH", $"{commands}:{Venv ?? "/usr"}/bin:{Environment.GetEnvironmentVariable("PATH")}"),
             ("KAFKA_BOOTSTRAP_SERVERS", $"127.0.0.1:{brokerPort.Number}"), ("ANALYTICS_ADDRESS", $"127.0.0.1:{httpPort.Number}"),
             ("ANALYTICS__Http__Port", $"{httpPort.Number}"), ("ANALYTICS__Metrics__Port", "0"), ("ANALYTICS__Grpc__Port", "0"),
-            ("ANALYTICS__Cluster__Port", "0"),
+            ("ANALYTICS__Cluster__Port", "0"), .. DotnetEnvironment,
         ];
     }
 
@@ -60,6 +74,7 @@ internal sealed class ReaderMachine : IDisposable
         foreach (var terminal in Enumerable.Reverse(terminals)) terminal.Dispose();
         brokerPort.Dispose();
         httpPort.Dispose();
+        servicePort.Dispose();
         home.Dispose();
     }
 
@@ -67,7 +82,7 @@ internal sealed class ReaderMachine : IDisposable
     {
         var path = Path.Combine(directory, file.Path);
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);
-        File.WriteAllText(path, file.Content);
+        File.WriteAllText(path, WithPrivatePort(file.Content));
     }
 
     private async Task RunAsync(CommandStep command)
@@ -106,7 +121,9 @@ internal sealed class ReaderMachine : IDisposable
     }
 
     private AnalyticsProcess Start(string script) => AnalyticsProcess.Start(
-        directory, environment, ["-c", $"exec 2>&1; set -eo pipefail; unset ANALYTICS_TOKEN DEMO_BOOTSTRAP\n{script}"], program: "bash");
+        directory, environment, ["-c", $"exec 2>&1; set -eo pipefail; unset ANALYTICS_TOKEN DEMO_BOOTSTRAP\n{WithPrivatePort(script)}"], program: "bash");
+
+    private string WithPrivatePort(string text) => text.Replace(PrintedServiceAddress, $"127.0.0.1:{servicePort.Number}", StringComparison.Ordinal);
 
     // No environment variable sets the broker's port, so this script adds the option.
     private void WriteLauncher(string path)
