@@ -1,4 +1,4 @@
-using System.IO.Hashing;
+using System.Security.Cryptography;
 using System.Text.RegularExpressions;
 
 namespace Analytics.Actors.Node.Modules.Assemblies;
@@ -6,6 +6,8 @@ namespace Analytics.Actors.Node.Modules.Assemblies;
 /// <summary>Finds the files of a build output that the runtime maps into memory or reads to load them.</summary>
 internal static partial class CodeFiles
 {
+    public const int ChunkBytes = 64 * 1024;
+
     /// <param name="root">The module folder that contains the assembly.</param>
     public static List<string> Of(string assembly, string root)
     {
@@ -18,12 +20,23 @@ internal static partial class CodeFiles
 
     public static bool IsNative(string file) => NativeName().IsMatch(file);
 
-    public static UInt128 HashOf(string file)
+    public static string HashOf(string file)
     {
-        using var content = new FileStream(file, FileMode.Open, FileAccess.Read, FileShare.ReadWrite, bufferSize: 64 * 1024);
-        var hash = new XxHash128();
-        hash.Append(content);
-        return hash.GetCurrentHashAsUInt128();
+        using var content = new FileStream(file, FileMode.Open, FileAccess.Read, FileShare.ReadWrite, ChunkBytes);
+        return Convert.ToHexStringLower(SHA256.HashData(content));
+    }
+
+    public static bool AreEqual(string file, string otherFile)
+    {
+        using FileStream content = File.OpenRead(file), other = File.OpenRead(otherFile);
+        byte[] chunk = new byte[ChunkBytes], otherChunk = new byte[ChunkBytes];
+        while (content.Read(chunk) is > 0 and var count)
+        {
+            var otherCount = other.ReadAtLeast(otherChunk.AsSpan(0, count), count, throwOnEndOfStream: false);
+            if (!chunk.AsSpan(0, count).SequenceEqual(otherChunk.AsSpan(0, otherCount))) return false;
+        }
+
+        return content.Length == other.Length;
     }
 
     private static bool IsTranslation(string file) => file.EndsWith(".resources.dll", StringComparison.Ordinal);

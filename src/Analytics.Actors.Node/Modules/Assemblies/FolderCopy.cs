@@ -31,19 +31,23 @@ internal sealed class FolderCopy
     /// <exception cref="ModuleLoadException">A file has changed meanwhile.</exception>
     public static FolderCopy Acquire(string assembly, string root)
     {
-        var hashes = CodeFiles.Of(assembly, root).ToDictionary(file => file, CodeFiles.HashOf);
-        var folders = hashes.Keys.SelectMany(file => FoldersAbove(file, root)).ToHashSet();
-        var linked = folders.SelectMany(Directory.EnumerateFileSystemEntries).Except(folders).Except(hashes.Keys).Order(StringComparer.Ordinal).ToList();
-        var key = string.Join('\0', [root, .. linked, .. hashes.Select(file => $"{file}")]);
+        var files = CodeFiles.Of(assembly, root);
+        var stamps = files.ConvertAll(StampOf);
+        var folders = files.SelectMany(file => FoldersAbove(file, root)).ToHashSet();
+        var linked = folders.SelectMany(Directory.EnumerateFileSystemEntries).Except(folders).Except(files).Order(StringComparer.Ordinal).ToList();
+        var key = string.Join('\0', [root, .. linked, .. stamps]);
         lock (Gate)
         {
-            if (Copies.TryGetValue(key, out var known) && known.folder.Exists) return known.Share();
+            // Some tools give all files the same time, so only the content is certain.
+            if (Copies.TryGetValue(key, out var known) && files.TrueForAll(known.HasCopyOf)) return known.Share();
             var copy = new FolderCopy(root, key);
             try
             {
                 foreach (var one in folders) Directory.CreateDirectory(copy.PathOf(one));
-                foreach (var (file, hash) in hashes) copy.Copy(file, hash);
+                foreach (var file in files) File.Copy(file, copy.PathOf(file));
                 linked.ForEach(copy.Link);
+                if (!files.Select(StampOf).SequenceEqual(stamps))
+                    throw new ModuleLoadException($"the folder of {assembly} changed while the module was loading. Try again when the build is complete");
             }
             catch
             {
@@ -82,12 +86,9 @@ internal sealed class FolderCopy
         for (var above = Path.GetDirectoryName(file); above?.Length >= root.Length; above = Path.GetDirectoryName(above)) yield return above;
     }
 
-    private void Copy(string file, UInt128 hash)
-    {
-        File.Copy(file, PathOf(file));
-        if (CodeFiles.HashOf(PathOf(file)) != hash)
-            throw new ModuleLoadException($"{file} changed while the module was loading. Try again when the build is complete");
-    }
+    private static string StampOf(string file) => $"{file} {new FileInfo(file).Length} {File.GetLastWriteTimeUtc(file).Ticks}";
+
+    private bool HasCopyOf(string file) => File.Exists(PathOf(file)) && CodeFiles.AreEqual(file, PathOf(file));
 
     private void Link(string entry)
     {

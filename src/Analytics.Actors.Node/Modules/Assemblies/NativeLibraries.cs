@@ -12,20 +12,16 @@ namespace Analytics.Actors.Node.Modules.Assemblies;
 internal sealed class NativeLibraries
 {
     // The content of the native files of all code that this process has loaded. A file can be deleted while it is still in use.
-    private static readonly ConcurrentDictionary<string, UInt128> Seen = new(StringComparer.Ordinal);
+    private static readonly ConcurrentDictionary<string, string> Seen = new(StringComparer.Ordinal);
 
-    private readonly List<(string Name, UInt128 Hash)> dependencies = [];
+    private readonly List<string> files;
+    private readonly ILookup<string, string> hashesByName;
+    private readonly ConcurrentDictionary<string, bool> dependencies = new(StringComparer.Ordinal);
 
     public NativeLibraries(IEnumerable<string> codeFiles)
     {
-        var files = codeFiles.Where(CodeFiles.IsNative).ToList();
-        var names = files.ConvertAll(file => Path.GetFileName(file));
-        var mentioned = files.SelectMany(file => MentionedIn(file, [.. names.Except([Path.GetFileName(file)])])).ToHashSet();
-        foreach (var (file, name) in files.Zip(names))
-        {
-            var hash = Seen.GetOrAdd(KeyOf(file), _ => CodeFiles.HashOf(file));
-            if (mentioned.Contains(name)) dependencies.Add((name, hash));
-        }
+        files = [.. codeFiles.Where(CodeFiles.IsNative)];
+        hashesByName = files.ToLookup(file => Path.GetFileName(file), file => Seen.GetOrAdd(KeyOf(file), _ => CodeFiles.HashOf(file)));
     }
 
     /// <summary>Returns the names of the libraries. Code loads them on first use, so the list can grow.</summary>
@@ -38,27 +34,29 @@ internal sealed class NativeLibraries
         return [.. others.Intersect(loaded).Select(file => Path.GetFileName(file)).Distinct().Order(StringComparer.Ordinal)];
     }
 
-    private bool IsOtherVersion(string name, UInt128 hash) => dependencies.Exists(own => own.Name == name) && !dependencies.Contains((name, hash));
+    private bool IsOtherVersion(string name, string hash) =>
+        hashesByName.Contains(name) && !hashesByName[name].Contains(hash) && dependencies.GetOrAdd(name, IsDependency);
+
+    // A library contains the names of those that it links to or opens.
+    private bool IsDependency(string name) => files.Exists(file => Path.GetFileName(file) != name && MayContain(file, Encoding.UTF8.GetBytes($"{name}\0")));
 
     // The folder for temporary files can be a link, which the system's list of loaded files has resolved.
     private static string KeyOf(string file) => file[Math.Max(0, file.IndexOf(PrivateFolder.Prefix, StringComparison.Ordinal))..];
 
-    // A library contains the names of those that it links to or opens.
-    private static HashSet<string> MentionedIn(string file, string[] names)
+    private static bool MayContain(string file, byte[] text)
     {
-        const int NameBytesMax = 256;
-        HashSet<string> found = [];
-        var patterns = Array.ConvertAll(names, name => Encoding.UTF8.GetBytes($"{name}\0"));
-        var buffer = new byte[64 * 1024];
-        using var content = File.OpenHandle(file);
-        for (var offset = 0L; found.Count < names.Length; offset += buffer.Length - NameBytesMax)
+        var chunk = new byte[CodeFiles.ChunkBytes];
+        try
         {
-            var chunk = buffer.AsSpan(0, RandomAccess.Read(content, buffer, offset));
-            if (chunk.IsEmpty) break;
-            for (var index = 0; index < names.Length; index++)
-                if (chunk.IndexOf(patterns[index]) >= 0) found.Add(names[index]);
+            using var content = File.OpenHandle(file);
+            for (var offset = 0L; RandomAccess.Read(content, chunk, offset) is > 0 and var count; offset += chunk.Length - text.Length)
+                if (chunk.AsSpan(0, count).IndexOf(text) >= 0) return true;
+            return false;
         }
-
-        return found;
+        catch (IOException)
+        {
+            // The copy has been deleted.
+            return true;
+        }
     }
 }

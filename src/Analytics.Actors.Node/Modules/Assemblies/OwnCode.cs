@@ -26,7 +26,7 @@ internal static class OwnCode
         var files = CodeFiles.Of(main, folder).Where(file => Path.GetDirectoryName(file) == folder).ToDictionary(file => Path.GetFileName(file));
         var manifests = files.Values.Where(file => file.EndsWith(".deps.json", StringComparison.Ordinal)).ToList();
         foreach (var packaged in manifests.SelectMany(PackageFilesIn)) files.Remove(packaged);
-        foreach (var (name, file) in files.Where(file => CodeFiles.IsNative(file.Key))) found[name] = $"{CodeFiles.HashOf(file)}";
+        foreach (var (name, file) in files.Where(file => CodeFiles.IsNative(file.Key))) found[name] = CodeFiles.HashOf(file);
 
         var pending = new Stack<string>(assembly.GetReferencedAssemblies().Select(reference => reference.Name!));
         // A referenced project may be used only by reflection, and is then known only to the manifest.
