@@ -53,8 +53,9 @@ internal static partial class CodeFinder
             if (Directory.Exists(path)) throw ModuleLoadException.InFiles($"\"{name}\" is a folder ({path}). List each file that the module reads");
             if (!File.Exists(path) && module.Code!.DeployedFolder is not null)
                 throw ModuleLoadException.InFiles($"\"{name}\" was not found in the deployed code. To upload it, run \"analytics modules deploy\"");
-            if (!File.Exists(path))
-                throw ModuleLoadException.InFiles($"\"{name}\" was not found at {path}. Copy the file there on every node, or remove it from \"files\"");
+            var remedy = module.Code!.Language == ModuleLanguage.CSharp
+                ? "Copy the file there, for example with CopyToOutputDirectory in the project" : "Copy the file there on every node";
+            if (!File.Exists(path)) throw ModuleLoadException.InFiles($"\"{name}\" was not found at {path}. {remedy}, or remove it from \"files\"");
             found[name] = path;
         }
 

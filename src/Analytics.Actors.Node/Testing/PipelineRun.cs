@@ -36,7 +36,7 @@ public sealed class PipelineRun
 
     private PipelineRun(PipelineConfiguration pipeline) => this.pipeline = pipeline;
 
-    /// <summary>Gets the dead letters, as <c>analytics trace</c> prints them. Each has a <c>reason</c> and a <c>detail</c>.</summary>
+    /// <summary>Gets the dead letters, each with a <c>reason</c> and a <c>detail</c>. For failed module calls, see <see cref="FailuresOf"/>.</summary>
     public IReadOnlyList<JsonElement> DeadLetters => deadLetters;
 
     /// <summary>Processes all records and then advances virtual time by 60 seconds, so that the timers and deadlines in that period fire.</summary>

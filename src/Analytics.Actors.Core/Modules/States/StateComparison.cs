@@ -107,13 +107,10 @@ internal sealed class StateComparison
             after = keys.ConvertAll(key => restoredEntries[key]);
         }
 
-        if (FirstLoss(before, after) is not { } loss) return null;
-        after.Reverse();
-        var isReversed = FirstLoss(before, after) is null;
-        return isReversed ? new StateLoss("", "comes back in reverse order. Use a List<T> instead of a stack") : loss with { Path = $"[]{loss.Path}" };
+        if (before.Zip(after, Compare).FirstOrDefault(found => found is not null) is not { } loss) return null;
+        var isStack = elements.GetType().Name.EndsWith("Stack`1", StringComparison.Ordinal);
+        return isStack ? new StateLoss("", "comes back in reverse order. Use a List<T> instead of a stack") : loss with { Path = $"[]{loss.Path}" };
     }
-
-    private StateLoss? FirstLoss(List<object?> before, List<object?> after) => before.Zip(after, Compare).FirstOrDefault(loss => loss is not null);
 
     private static IEnumerable? ElementsOf(object value) =>
         IsMemory(value.GetType()) ? (IEnumerable?)value.GetType().GetMethod("ToArray")!.Invoke(value, null) : value as IEnumerable;

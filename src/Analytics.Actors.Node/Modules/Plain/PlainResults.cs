@@ -55,6 +55,7 @@ internal static class PlainResults
         {
             new NumberWriter<double>((json, number) => json.WriteNumberValue(number), rejectsLosses),
             new NumberWriter<float>((json, number) => json.WriteNumberValue(number), rejectsLosses),
+            new MatrixWriter(),
             new JsonStringEnumConverter(JsonNamingPolicy.CamelCase),
         },
         TypeInfoResolver = rejectsLosses ? new DefaultJsonTypeInfoResolver { Modifiers = { RejectLosses } } : new DefaultJsonTypeInfoResolver(),
@@ -82,6 +83,25 @@ internal static class PlainResults
 
     // The serializer adds the path to this kind of exception.
     private sealed class LossException(string problem) : JsonException(problem);
+
+    private sealed class MatrixWriter : JsonConverter<double[,]>
+    {
+        public override double[,] Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) => throw new NotSupportedException();
+
+        public override void Write(Utf8JsonWriter writer, double[,] value, JsonSerializerOptions options)
+        {
+            var numbers = (JsonConverter<double>)options.GetConverter(typeof(double));
+            writer.WriteStartArray();
+            for (var row = 0; row < value.GetLength(0); row++)
+            {
+                writer.WriteStartArray();
+                for (var column = 0; column < value.GetLength(1); column++) numbers.Write(writer, value[row, column], options);
+                writer.WriteEndArray();
+            }
+
+            writer.WriteEndArray();
+        }
+    }
 
     private sealed class NumberWriter<T>(Action<Utf8JsonWriter, T> write, bool rejectsLosses) : JsonConverter<T>
         where T : INumber<T>

@@ -66,7 +66,9 @@ internal sealed class ModuleScope : IDisposable
     /// <summary>Logs the whole exception, of which the outcome keeps only one line.</summary>
     public void Raised(Exception failure)
     {
-        if (failure is not ModuleCallException) RunOutside(() => log.Raised(ModuleErrors.KindOf(failure), failure.ToString));
+        // The stack trace of a value that does not fit has none of the module's code.
+        if (failure is ModuleCallException) RunOutside(() => log.Raised(failure.Message, () => failure.Message));
+        else RunOutside(() => log.Raised(ModuleErrors.KindOf(failure), failure.ToString));
     }
 
     public void Print(ReadOnlySpan<char> text)

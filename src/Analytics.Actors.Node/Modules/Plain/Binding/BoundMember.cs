@@ -3,6 +3,7 @@ using System.Text.Json;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Node.Workers.Output;
 
 namespace Analytics.Actors.Node.Modules.Plain.Binding;
 
@@ -12,6 +13,9 @@ internal sealed record BoundMember(string Name, string? ExactName, ValueReader R
 {
     private const int ListedNamesMax = 12;
 
+    // False while the member may be misspelled without anyone having been warned.
+    private bool isNameChecked;
+
     /// <summary>The name of the field that the member prefers to all others.</summary>
     public string UsualName { get; } = ExactName ?? JsonNamingPolicy.CamelCase.ConvertName(Name);
 
@@ -20,6 +24,9 @@ internal sealed record BoundMember(string Name, string? ExactName, ValueReader R
     public Action<object, object?>? Set { get; init; }
 
     public bool IsOptional => AllowsNull || Parameter is { HasDefaultValue: true };
+
+    // Reflection returns the default value of a nullable enum as a number.
+    private object? DefaultValue => Parameter!.DefaultValue is { } value && Reader.Type.IsEnum ? Enum.ToObject(Reader.Type, value) : Parameter.DefaultValue;
 
     /// <summary>Removes letter case and separators, so that <c>PeakKw</c> equals <c>peak_kw</c>.</summary>
     public static string Normalize(string name) => string.Concat(name.Where(char.IsLetterOrDigit).Select(char.ToLowerInvariant));
@@ -37,20 +44,29 @@ internal sealed record BoundMember(string Name, string? ExactName, ValueReader R
             : throw new BindingException($"matches the fields \"{alike[0]}\" and \"{alike[1]}\". Select one with [JsonPropertyName]");
     }
 
-    /// <summary>Returns the argument for a field that has no value.</summary>
-    public object? ForNull()
+    /// <summary>Returns the argument for a field that exists.</summary>
+    /// <param name="value">Null for a missing value.</param>
+    public object? For(object? value)
     {
-        if (AllowsNull) return null;
+        isNameChecked = true;
+        if (value is not null || AllowsNull) return value;
         if (Reader.Type == typeof(JsonElement)) return JsonElement.Parse("null");
-        return IsOptional ? Parameter!.DefaultValue : throw BindingException.Missing(Reader.Type);
+        return IsOptional ? DefaultValue : throw BindingException.Missing(Reader.Type);
     }
 
-    /// <summary>Returns the argument for a field that does not exist.</summary>
-    /// <param name="cause">A sentence that may explain the absence, with its leading period.</param>
-    public object? ForAbsent(IReadOnlyCollection<string> names, string cause = "")
+    /// <summary>Returns the argument for a field that does not exist, or <see cref="Missing.Value"/> to keep the member's initial value.</summary>
+    /// <param name="cause">Why the field may be absent although its name is right.</param>
+    public object? ForAbsent(IReadOnlyCollection<string> names, string? cause = null)
     {
-        if (Parameter is { HasDefaultValue: true }) return Parameter.DefaultValue;
-        return AllowsNull ? null : throw BindingException.Missing(Reader.Type, $"matches no field ({Alternatives(names)}){cause}");
+        if (!IsOptional) throw BindingException.Missing(Reader.Type, cause is null ? $"matches no field ({Alternatives(names)})" : $"is missing. {cause}");
+        if (cause is null && !isNameChecked)
+        {
+            isNameChecked = true;
+            ModuleScope.Current?.Hint($"the input's optional property {Name} has matched no field so far ({Alternatives(names)}). Check its name");
+        }
+
+        if (Parameter is null) return Missing.Value;
+        return Parameter.HasDefaultValue ? DefaultValue : null;
     }
 
     /// <summary>Returns the declared field of the member, or null if only a record can show whether it exists.</summary>
@@ -63,12 +79,17 @@ internal sealed record BoundMember(string Name, string? ExactName, ValueReader R
             if (FindIn(names) is not { } name)
             {
                 return schema.IsOpen ? null
-                    : throw new BindingException($"is no field of the module's topics ({Alternatives(names)}). Rename the property, or declare the field");
+                    : throw new BindingException($"is no field of the module's topics ({Alternatives(names)}). "
+                        + "Rename the property, declare the field, or add the module that returns it to \"dependsOn\"");
             }
 
+            isNameChecked = true;
             var declared = schema.Fields[names.IndexOf(name)];
-            return Reader.Accepts(declared) ? declared : throw new BindingException(
-                $"has the type {TypeNames.Of(Reader.Type)}, which does not fit the field \"{name}\". Declare it as {NaturalTypes.Of(declared)}");
+            if (Reader.Accepts(declared)) return declared;
+            var type = TypeNames.Of(Reader.Type);
+            // A field without a type can only need more lists.
+            var fitting = declared.Type == FieldType.Any ? NaturalTypes.InLists(type, declared.ListDepth - Reader.ListDepth) : NaturalTypes.Of(declared);
+            throw new BindingException($"has the type {type}, which does not fit the field \"{name}\". Declare it as {fitting}");
         }
         catch (BindingException wrong)
         {
@@ -77,7 +98,7 @@ internal sealed record BoundMember(string Name, string? ExactName, ValueReader R
         }
     }
 
-    public string Alternatives(IReadOnlyCollection<string> names)
+    private string Alternatives(IReadOnlyCollection<string> names)
     {
         if (NearestName.Find(UsualName, names) is { } nearest) return $"did you mean \"{nearest}\"?";
         if (names.Count == 0) return "the object is empty";

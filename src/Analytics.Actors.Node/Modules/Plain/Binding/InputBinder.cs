@@ -3,7 +3,6 @@ using System.Text.Json;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Workers;
-using Analytics.Actors.Node.Workers.Output;
 
 namespace Analytics.Actors.Node.Modules.Plain.Binding;
 
@@ -83,31 +82,24 @@ internal sealed class InputBinder : ITypedInput
     private object? Read(ModuleInput input, BoundMember member, int index)
     {
         if (member.Reader.Type == typeof(DataQuality)) return input.Quality;
-        if (IsMetadata(member.Reader.Type)) return input.Span ?? member.ForNull();
+        if (IsMetadata(member.Reader.Type)) return member.For(input.Span);
         var source = sources[index];
         if (source.OwnField == StationField) return ReadOwnField(input, member, StationField);
         if (source.FindIn(input, member) is not { } name)
             return source is { Declared: null, OwnField: { } own } ? ReadOwnField(input, member, own) : ForAbsent(input, member, source);
 
-        source.IsKnown = true;
-        if (member.Reader.Read(input.Fragments[input.FragmentIndexOf(name)].Fragment!, name) is { } value) return value;
+        var value = member.Reader.Read(input.Fragments[input.FragmentIndexOf(name)].Fragment!, name);
         // The only entry of a window is not in a list, even if its value is missing.
-        return source.Declared is { IsWindow: true } && member.Reader is ListReader list ? list.ReadSingle(Null) : member.ForNull();
+        if (source.Declared is { IsWindow: true } && member.Reader is ListReader list) value ??= list.ReadSingle(Null);
+        return member.For(value);
     }
 
-    private object? ForAbsent(ModuleInput input, BoundMember member, Source source)
+    private static object? ForAbsent(ModuleInput input, BoundMember member, Source source)
     {
-        var names = NamesIn(input);
         List<string> emptyTopics = [.. input.Quality.MissingTopics, .. input.Quality.FailedTopics.Select(topic => topic.Key)];
-        if (emptyTopics.Count > 0) return member.ForAbsent(names, $". The station has no usable data of {string.Join(", ", emptyTopics)}");
-        if (member.IsOptional && !source.IsKnown)
-        {
-            source.IsKnown = true;
-            ModuleScope.Current?.Hint($"the input's optional {TypeNames.Of(reader.Type)}.{member.Name} has matched no field so far "
-                + $"({member.Alternatives(names)}). Check its name");
-        }
-
-        return member.ForAbsent(names);
+        if (emptyTopics.Count > 0) return member.ForAbsent([], $"The station has no usable data of {string.Join(", ", emptyTopics)}");
+        if (source.Declared is { } declared) return member.ForAbsent([], $"The station's records lack the field \"{declared.Name}\"");
+        return member.ForAbsent(NamesIn(input));
     }
 
     /// <summary>Where a member gets its value.</summary>
@@ -120,9 +112,6 @@ internal sealed class InputBinder : ITypedInput
         public InputField? Declared => declared;
 
         public string? OwnField => ownField;
-
-        /// <summary>False while the member may be misspelled without anyone having been warned.</summary>
-        public bool IsKnown { get; set; } = declared is not null;
 
         public string? FindIn(ModuleInput input, BoundMember member)
         {

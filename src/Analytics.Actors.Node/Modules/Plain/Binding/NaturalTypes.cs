@@ -20,6 +20,8 @@ internal static class NaturalTypes
         };
         var canHoldMissing = element is "double" or "JsonElement";
         var hasNullElements = field is { ListDepth: > 0, IsAlwaysPresent: false, Content: null } && !canHoldMissing;
-        return $"{element}{(hasNullElements ? "?" : "")}{string.Concat(Enumerable.Repeat("[]", field.ListDepth))}";
+        return InLists(hasNullElements ? $"{element}?" : element, field.ListDepth);
     }
+
+    public static string InLists(string element, int depth) => element + string.Concat(Enumerable.Repeat("[]", depth));
 }

@@ -37,7 +37,8 @@ internal sealed class ObjectReader(Type type, ConstructorInfo? constructor) : Va
         }
 
         var created = invoker?.Invoke(values.AsSpan(0, parameterCount)) ?? Activator.CreateInstance(Type)!;
-        for (var index = parameterCount; index < values.Length; index++) members[index].Set!(created, values[index]);
+        for (var index = parameterCount; index < values.Length; index++)
+            if (values[index] is not Missing) members[index].Set!(created, values[index]);
         return created;
     }
 
@@ -55,7 +56,7 @@ internal sealed class ObjectReader(Type type, ConstructorInfo? constructor) : Va
         value.ValueKind == JsonValueKind.Object ? Create(value, ReadProperty) : throw BindingException.WrongType(value, Type);
 
     private static object? ReadField(InputFragment fields, BoundMember member, int index) =>
-        member.FindIn(fields.Names) is { } name ? member.Reader.Read(fields, name) ?? member.ForNull() : member.ForAbsent(fields.Names);
+        member.FindIn(fields.Names) is { } name ? member.For(member.Reader.Read(fields, name)) : member.ForAbsent(fields.Names);
 
     private static object? ReadProperty(JsonElement owner, BoundMember member, int index)
     {
@@ -66,6 +67,6 @@ internal sealed class ObjectReader(Type type, ConstructorInfo? constructor) : Va
             value = owner.GetProperty(name);
         }
 
-        return member.Reader.Read(value) ?? member.ForNull();
+        return member.For(member.Reader.Read(value));
     }
 }
