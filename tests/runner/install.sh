@@ -6,7 +6,7 @@ packages_of() { # packages_of PART: prints the Debian packages that a tier or su
   case $1 in
     default) echo "${component[@]}" ;;
     gate)
-      echo "${component[@]}" "${kafka[@]}" fish iproute2 pgbouncer python3-pandas zsh
+      echo "${component[@]}" "${kafka[@]}" fish gcc iproute2 libc6-dev pgbouncer python3-pandas zsh
       echo "${deployment_packages[@]}" "${lint_packages[@]}" "${website_packages[@]}"
       ;;
     faults) echo "${kafka[@]}" iproute2 postgresql ;;

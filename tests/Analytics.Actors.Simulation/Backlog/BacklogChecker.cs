@@ -42,7 +42,11 @@ internal sealed class BacklogChecker
 
     private sealed record Call(string Module, string Station, long TimeMs, string Input)
     {
-        public static Call Of(ModuleCall call) => new(call.Module.Name, call.Input.Station, call.Input.TimeMs, Encoding.UTF8.GetString(call.Input.ToJson()));
+        public static Call Of(ModuleCall call) => new(call.Module.Name, call.Input.Station, call.Input.TimeMs, Describe(call.Input));
+
+        // A call that was restored after a crash must also have the same typed accessors.
+        private static string Describe(ModuleInput input) =>
+            $"{Encoding.UTF8.GetString(input.ToJson())}, times in [{string.Join(' ', input.Names.Where(name => input.TryGetTimes(name, out _)))}]";
     }
 
     private sealed class OfflineCalls : VirtualTimeNode

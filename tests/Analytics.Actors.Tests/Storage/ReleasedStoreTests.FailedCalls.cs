@@ -34,6 +34,8 @@ public sealed partial class ReleasedStoreTests
         var input = InputOf(failed);
         ((int)input["number"]!).ShouldBe(2);
         input["sendTime"]!.AsArray().Count.ShouldBe(8);
+        failed.ToInput().TryGetTimes("sendTime", out var times).ShouldBeTrue();
+        times.Length.ShouldBe(8);
         ModuleInputs.Cells([input]).ShouldHaveSingleItem().ShouldBe(KeyValuePair.Create((Hours[0], "1"), 10.0));
         ((int)JsonNode.Parse(failed.ToCall().Input.State.Span)!["checks"]!).ShouldBe(1);
         // The stored input has the result of check 1. The output of the release's replay replaces it.

@@ -14,6 +14,8 @@ public partial class InvariantTests
         "contained-exceptions",
         // A rehearsal only reads the store, and sends no message to Core. DeploymentOnKafkaTests checks it under traffic.
         "rehearsal-changes-nothing",
+        // The host binds the values of a plain class, outside the engine. InputBindingTests and StateProperties check it.
+        "binding-loses-nothing",
         // The simulator sets clocks back, but no checker measures the resulting delay of a timer.
         "clock-setback",
     ];

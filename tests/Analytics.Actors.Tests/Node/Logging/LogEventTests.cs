@@ -130,8 +130,8 @@ public partial class LogEventTests
     [Fact]
     public void Source_code_logs_only_through_declared_events()
     {
-        // These two loggers pass entries on to another logger.
-        string[] decorators = ["ApplicationLogging.cs", "AkkaLoggerFactory.cs"];
+        // These loggers pass entries on to another logger.
+        string[] decorators = ["ApplicationLogging.cs", "AkkaLoggerFactory.cs", "ModuleLoggers.cs"];
         var findings = Repository.Files("src", "*.cs").Where(file => !decorators.Contains(Path.GetFileName(file)))
             .SelectMany(file => File.ReadLines(file).Select((text, index) => (File: Repository.Relative(file), Number: index + 1, Text: text)))
             .Where(line => DirectCall().IsMatch(line.Text) || (line.Text.Contains("[LoggerMessage", StringComparison.Ordinal)

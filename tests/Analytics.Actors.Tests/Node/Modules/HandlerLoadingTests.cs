@@ -90,7 +90,7 @@ public sealed class HandlerLoadingTests : IAsyncLifetime
     [Fact]
     public async Task A_type_that_is_no_handler_is_refused() =>
         (await folder.CheckAsync(""" "batch": { "handler": "csharp:Analytics.Actors.Tests.dll#Analytics.Actors.Tests.Node.Modules.UserModule" } """))
-        .ShouldEndWith("does not implement Analytics.Actors.Core.Modules.IBatchHandler");
+        .ShouldEndWith("Call(string batchId, IReadOnlyList<Result> results, string[] failed)");
 
     [Fact]
     public async Task A_reload_replaces_the_module_and_its_handler_or_neither()

@@ -26,7 +26,7 @@ public sealed class VectorizedCommandTests : IDisposable
         (await tests.StandardError.ReadToEndAsync()).ShouldMatch(@"(?s)Ran 2 tests.*\nOK\n");
 
         await RunAsync("modules", "new", "other", "--vectorized", "--csharp");
-        (await File.ReadAllTextAsync(PathOf("modules/Other/Other.cs"))).ShouldContain("class Other : VectorizedModule");
+        (await File.ReadAllTextAsync(PathOf("modules/Other/Other.cs"))).ShouldContain("Call(IReadOnlyDictionary<string, OtherInput> inputs)");
         (await File.ReadAllTextAsync(Pipeline)).ShouldContain("#Modules.Other\", \"vectorized\": true }");
     }
 

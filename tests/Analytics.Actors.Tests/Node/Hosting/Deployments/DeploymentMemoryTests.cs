@@ -1,7 +1,10 @@
+using System.ComponentModel.DataAnnotations;
 using System.Runtime.CompilerServices;
 using System.Runtime.Loader;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Tests.Workshop.Bench;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 
 namespace Analytics.Actors.Tests.Node.Hosting.Deployments;
 
@@ -50,8 +53,9 @@ public sealed class DeploymentMemoryTests : IAsyncLifetime
         File.Copy(typeof(DeployedCounter).Assembly.Location, cluster.PathOf($"modules/{Name}.dll"));
         for (var count = 0; count < 8; count++)
         {
+            var type = count % 2 == 0 ? typeof(DeployedCounter) : typeof(PlainCounter);
             await cluster.DeployAsync("unused", pipeline: DeploymentCluster.Text($$""", "settings": { "tag": "C# {{count}}" }""")
-                .Replace("python:meter:f", $"csharp:{Name}.dll#{typeof(DeployedCounter).FullName}"));
+                .Replace("python:meter:f", $"csharp:{Name}.dll#{type.FullName}"));
             await cluster.SendAsync($"C# {count}");
             contexts.AddRange(TrackContexts(Name));
         }
@@ -95,4 +99,30 @@ public sealed class DeployedCounter(DeployedCounter.Options settings) : Synchron
     public sealed record Options(string Tag);
 
     private sealed record Count([property: System.Text.Json.Serialization.JsonPropertyName("n")] int N);
+}
+
+/// <summary>Continues the states of <see cref="DeployedCounter"/>, and uses the services that could keep its types.</summary>
+public sealed class PlainCounter(IOptions<PlainCounter.Settings> settings, ILogger<PlainCounter> log, HttpClient http) : IDisposable
+{
+    public async Task<Result> CallAsync(Input input, State state)
+    {
+        await Task.Yield();
+        log.LogInformation("Counting {Input}", input);
+        state.N++;
+        return new Result(state.N, settings.Value.Tag);
+    }
+
+    public void Dispose() => http.Dispose();
+
+    public sealed record Settings([MinLength(2)] string Tag);
+
+    public sealed record Input(double Kw);
+
+    public sealed record Result(int N, string Tag);
+
+    public sealed class State
+    {
+        [System.Text.Json.Serialization.JsonPropertyName("n")]
+        public int N { get; set; }
+    }
 }

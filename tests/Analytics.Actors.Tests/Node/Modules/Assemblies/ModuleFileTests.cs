@@ -1,0 +1,140 @@
+using System.Diagnostics;
+using System.Runtime.InteropServices;
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Tests.Core.Modules;
+using Analytics.Actors.Tests.Node.Hosting.Deployments;
+using Analytics.Actors.Tests.Node.Workers;
+using Analytics.Actors.Tests.Tool.Cli;
+using Analytics.Actors.Tool.Authoring;
+
+namespace Analytics.Actors.Tests.Node.Modules.Assemblies;
+
+/// <summary>Tests how a C# module finds its files, and what happens when they change.</summary>
+[Trait("Tier", "Gate")]
+public sealed class ModuleFileTests
+{
+    private const string Assembly = "Own/bin/Own.dll";
+
+    [Fact]
+    public async Task A_module_finds_its_data_survives_overwritten_code_and_leaves_no_copy()
+    {
+        string location;
+        await using (var folder = new ModuleFolder().Write("Own/factor.txt", "17"))
+        {
+            folder.Use(""" "files": ["../factor.txt"] """, Install<Reader>(folder.Root));
+            folder.Write(Assembly, "a build in progress");
+            var result = (await folder.CallAsync()).Element()!.Value;
+            result.GetProperty("factor").GetString().ShouldBe("17");
+            location = result.GetProperty("location").GetString()!;
+            (await folder.Loader.ReloadAsync("m")).ShouldNotBeNull();
+            File.Exists(location).ShouldBeTrue();
+        }
+
+        await Waiting.UntilAsync(() => Task.FromResult(!File.Exists(location)), () => Task.FromResult("the copy is deleted"));
+    }
+
+    [Fact]
+    public async Task A_deployment_names_the_native_library_that_only_a_restart_replaces()
+    {
+        await using var cluster = new DeploymentCluster();
+        await cluster.BeginAsync();
+        var pipeline = DeploymentCluster.Text().Replace("python:meter:f", Install<Solver>(cluster.PathOf("modules")));
+
+        (await DeployAsync(outer: 10, inner: 1)).ShouldNotContain("restart");
+        await cluster.SendAsync("11");
+        // The runtime loads this library by its path, so the new one runs.
+        var second = await DeployAsync(outer: 20, inner: 1);
+        second.ShouldNotContain("restart");
+        second.ShouldNotContain("no module version changed");
+        await cluster.SendAsync("21");
+
+        (await DeployAsync(outer: 30, inner: 2)).ShouldMatch("previous native library libinner.so, .* restart .*: node-1");
+        (await cluster.RunAsync("cluster", "status")).Output.ShouldContain("libinner.so");
+
+        async Task<string> DeployAsync(int outer, int inner)
+        {
+            var folder = cluster.PathOf("modules/Own/bin");
+            await CompileAsync(folder, "libinner.so", $"int inner(void) {{ return {inner}; }}");
+            await CompileAsync(folder, "libouter.so", $"int inner(void); int solve(void) {{ return {outer} + inner(); }}", "-L.", "-linner", "-Wl,-rpath,$ORIGIN");
+            cluster.Write("unused", pipeline: pipeline);
+            var run = await cluster.TryDeployAsync(["--wait", "0", .. outer == 10 ? Array.Empty<string>() : ["--no-rehearsal"]]);
+            run.Output.ShouldContain("Loaded on", customMessage: run.Output + run.Error);
+            await cluster.SwitchedAsync();
+            return run.Output;
+        }
+    }
+
+    [Theory]
+    [InlineData("linux-x64", "debian.12-x64 linux-arm64 linux-musl-x64 linux-x64 unix")]
+    [InlineData("osx-arm64", "debian.12-x64 linux-arm64 linux-musl-x64 linux-x64 osx osx-arm64 unix")]
+    public async Task A_deployment_omits_the_files_of_other_platforms(string platform, string kept)
+    {
+        await using var folder = new ModuleFolder().Write(Assembly, "").Write("data/runtimes/winter/hours.csv", "");
+        foreach (var name in "android debian.12-x64 ios linux-arm linux-arm64 linux-musl-x64 linux-x64 osx osx-arm64 osx-x64 unix win win10-x64".Split(' '))
+            folder.Write($"Own/bin/runtimes/{name}/native/library", "");
+        var files = DeployedFiles.Of(ModuleFolder.Pipeline(code: $"csharp:{Assembly}#Own"), new CodeOptions { Folders = [folder.Root] }, null, platform).Keys;
+        files.Where(file => file.EndsWith("library", StringComparison.Ordinal)).Select(file => file.Split('/')[3]).ShouldBe(kept.Split(' '), ignoreOrder: true);
+        files.ShouldContain("data/runtimes/winter/hours.csv");
+    }
+
+    [Fact]
+    public async Task A_pipeline_change_that_takes_a_field_from_a_running_class_is_refused()
+    {
+        await using var folder = new ModuleFolder();
+        var code = Install<Solver>(folder.Root);
+        folder.Use(code: code).Warnings.ShouldBeEmpty();
+        var changed = Core.Pipeline.PipelineFiles.Valid(ModuleFolder.Pipeline(code: code).Text.Replace("{}", """{ "fields": ["kwh"] }"""));
+        (await folder.Loader.CheckAsync(changed)).ShouldHaveSingleItem().Problem.ShouldContain("Input.Kw is no field");
+    }
+
+    [Fact]
+    public async Task The_timeout_of_a_client_is_a_failure_of_the_tried_call()
+    {
+        await using var folder = new ModuleFolder().Write("records.jsonl", """{"topic": "T", "value": {"stationId": "S1"}}""");
+        folder.Write("pipeline.json", ModuleFolder.Pipeline(code: Install<Impatient>($"{folder.Root}/modules")).Text);
+        var run = await CommandRun.RunAsync("modules", "try", "m", "--pipeline", $"{folder.Root}/pipeline.json", "--records", $"{folder.Root}/records.jsonl");
+        run.Error.ShouldMatch("m raised TaskCanceledException: no response .*---> TimeoutException: of the client");
+        run.Error.ShouldContain("Impatient.Call(");
+    }
+
+    private static string Install<T>(string root)
+    {
+        Directory.CreateDirectory(Path.Combine(root, "Own/bin"));
+        File.Copy(typeof(T).Assembly.Location, Path.Combine(root, Assembly));
+        return $"csharp:{Assembly}#{typeof(T).FullName}";
+    }
+
+    private static async Task CompileAsync(string folder, string library, string code, params string[] options)
+    {
+        const string Compiler = "/usr/bin/gcc";
+        if (!File.Exists(Compiler)) throw new MissingPackageException("gcc libc6-dev");
+        await File.WriteAllTextAsync(Path.Combine(folder, "library.c"), code);
+        string[] arguments = ["-shared", "-fPIC", "library.c", $"-Wl,-soname,{library}", "-o", library, .. options];
+        using var compiler = Process.Start(new ProcessStartInfo(Compiler, arguments) { WorkingDirectory = folder })!;
+        await compiler.WaitForExitAsync();
+        compiler.ExitCode.ShouldBe(0);
+    }
+
+    public sealed class Reader
+    {
+        public object Call(ModuleInput input)
+        {
+            var location = typeof(Reader).Assembly.Location;
+            return new { location, Factor = File.ReadAllText(Path.Combine(Path.GetDirectoryName(location)!, "../factor.txt")) };
+        }
+    }
+
+    public sealed class Impatient
+    {
+        public object Call(ModuleInput input) => throw new TaskCanceledException("no response", new TimeoutException("of the client"));
+    }
+
+    public sealed class Solver
+    {
+        public PlainCounter.Result Call(PlainCounter.Input input, PlainCounter.State state) => new(++state.N, $"{solve()}");
+
+        [DllImport("outer")]
+        private static extern int solve();
+    }
+}

@@ -1,0 +1,191 @@
+using System.Text;
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Node.Modules;
+using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Tests.Core.Modules;
+using Analytics.Actors.Tests.Node.Http;
+using Analytics.Actors.Tests.Node.Workers;
+using static Analytics.Actors.Tests.Node.Modules.Plain.PlainRun;
+
+namespace Analytics.Actors.Tests.Node.Modules.Plain;
+
+/// <summary>Tests the signatures, results and states of plain classes, and how the test kit shows their failures.</summary>
+public sealed class PlainClassTests
+{
+    private readonly List<string> warnings = [];
+    private readonly LogLines log = new();
+
+    [Fact]
+    public async Task The_state_counts_calls_without_a_result_but_no_failed_ones()
+    {
+        var run = await OfAsync(
+            "'fields': [{ 'from': 'kw', 'type': 'number' }]", "", ["'kw': 1", "'kw': []", "'kw': 0", "'kw': -1", "'kw': 2"], PlainModule.From("m", new Counter()));
+        run.ResultsOf("m").Select(result => result.GetProperty("count").GetInt32()).ShouldBe([1, 3]);
+        var failure = run.FailuresOf("m").ShouldHaveSingleItem();
+        failure.Reason.ShouldMatch(@"^InvalidOperationException: cannot count S1 \(PlainClassTests.cs:\d+\) ---> IOException: negative$");
+        run.DeadLetters.ShouldHaveSingleItem().GetProperty("reason").GetString().ShouldBe("wrong-type");
+        Should.Throw<InvalidOperationException>(run.EnsureSuccess).InnerException.ShouldBeSameAs(failure.Exception.ShouldNotBeNull());
+    }
+
+    [Fact]
+    public async Task The_test_kit_rejects_a_misspelled_module_on_request()
+    {
+        var run = await OfAsync("", "", ["'kw': 1"], PlainModule.From("typo", new Counter()));
+        run.ResultsOf("typo").ShouldBeEmpty();
+        Should.Throw<InvalidOperationException>(run.EnsureSuccess).Message.ShouldContain("\"typo\"");
+        run = await OfAsync("", "", ["'kw': 1"], PlainModule.From("m", new Counter()));
+        Should.Throw<ArgumentException>(() => run.EnsureSuccess().ResultsOf("typo"));
+    }
+
+    [Fact]
+    public async Task A_handler_gets_typed_results_and_its_optional_parameters()
+    {
+        var run = await OfAsync("", "'batch': { 'handler': true }", ["'kw': 1"], PlainModule.From("m", new Counter()), PlainModule.FromHandler("m", new Handler()));
+        run.EnsureSuccess().UploadsOf("m").ShouldHaveSingleItem().GetProperty("text").GetString().ShouldBe("T:0:0 S1=1 0 1 1 m");
+    }
+
+    [Fact]
+    public async Task In_a_group_each_station_has_its_own_outcome_and_state()
+    {
+        ModuleInput[] inputs = [Input("{'kw':1}", "{'Count':4}", "A"), Input("{'kw':null}", "", "B"), Input("{'kw':-1}", "", "C"), Input("{'kw':0}", "", "D")];
+        var outcomes = await VectorizedCode.CallAsync(Logged(new Group()), inputs, default);
+        outcomes.Select(outcome => $"{outcome.Kind} {ModuleFolder.Text(outcome.Json)} {ModuleFolder.Text(outcome.State)}")
+            .ShouldBe([Quoted("Result {'count':5} {'Count':5}"), "Error  ", "Error  ", Quoted("Nothing  {'Count':1}")]);
+        outcomes[1].Reason.ShouldContain("Reading.Kw is missing");
+        log.Of("ModuleRaised")[0].ShouldContain("Reading.Kw is missing");
+        log.Of("ModuleRaised")[1].ShouldContain("IOException: negative");
+    }
+
+    [Theory]
+    [InlineData(typeof(Totals), "named Call or CallAsync, but has 0")]
+    [InlineData(typeof(Signature<double, Totals, Reading>), "the first parameter is \"double input\"")]
+    [InlineData(typeof(Signature<Reading, Totals, double>), "not double")]
+    [InlineData(typeof(Signature<Reading, Totals, Task>), "not void")]
+    [InlineData(typeof(Signature<Reading, Totals, (int, int)>), "must be a record")]
+    [InlineData(typeof(Signature<Reading, int, Reading>), "cannot change a state of type int in place")]
+    [InlineData(typeof(Signature<Reading, Reading, Reading>), "cannot change a state of type Reading in place")]
+    [InlineData(typeof(Signature<Reading, List<int>, Reading>), "does not fit List<int>")]
+    [InlineData(typeof(Signature<Dictionary<string, Reading>, Totals, Reading>), "\"Totals state\" must be a dictionary")]
+    [InlineData(typeof(Misnamed), "cannot supply the parameter \"Totals totals\"")]
+    public void An_invalid_signature_gets_an_error_that_shows_a_valid_one(Type type, string problem)
+    {
+        var message = Should.Throw<ModuleLoadException>(() => PlainModule.From("m", Activator.CreateInstance(type)!)).Message;
+        message.ShouldContain(problem);
+        message.ShouldMatch(@"A valid signature.*: public .* Call\(");
+    }
+
+    [Fact]
+    public async Task A_result_warns_once_of_each_loss_and_writes_NaN_as_null()
+    {
+        (await ResultOfAsync(new { PeakKw = double.NaN, Some = new float?[] { float.NaN }, ById = new Dictionary<double, int> { [0.5] = 1 } }))
+            .ShouldBe(Quoted("{'peakKw':null,'some':[null],'byId':{'0.5':1}}"));
+        warnings.ShouldBeEmpty();
+        (await ResultOfAsync(new { Ratio = double.PositiveInfinity })).ShouldBe(Quoted("{'ratio':null}"));
+        await ResultOfAsync(new { Range = (Low: 1, High: 2) });
+        await ResultOfAsync(new { Parts = new Totals[] { new MoreTotals() } });
+        warnings.Select(text => text.Split(' ')[5]).ShouldBe(["result.Ratio", "result.Range", "result.Parts"]);
+
+        async Task<string> ResultOfAsync(object value)
+        {
+            var module = Logged(new Returning(value));
+            await module.CallAsync(Input("{}"), default);
+            return ModuleFolder.Text((await module.CallAsync(Input("{}"), default)).Json);
+        }
+    }
+
+    [Fact]
+    public async Task A_state_that_would_change_in_silence_is_reported()
+    {
+        var counter = Logged(new Counter());
+        await counter.CallAsync(Input("{'kw':1}", "{'Calls':7}"), default);
+        warnings.ShouldHaveSingleItem().ShouldContain("state.Calls is stored, but Totals has no such member");
+        (await FailureOfAsync(counter, "{'Count':'x'}")).ShouldContain("state.Count does not fit Totals");
+        (await FailureOfAsync(Logged(new Secretive()), "")).ShouldStartWith("the state.count is not restored");
+
+        var raw = Logged(new Returning(ModuleResult.Nothing.WithSerializedState(new { Total = (Totals)new MoreTotals() })));
+        (await raw.CallAsync(Input("{}"), default)).State.IsEmpty.ShouldBeFalse();
+        warnings[^1].ShouldStartWith("Lossy conversion in module m: state.Total is of type MoreTotals");
+
+        static async Task<string> FailureOfAsync(IModule module, string state) =>
+            (await Should.ThrowAsync<ModuleCallException>(module.CallAsync(Input("{'kw':1}", state), default).AsTask())).Message;
+    }
+
+    [Fact]
+    public async Task An_optional_property_that_no_record_supplies_is_a_warning()
+    {
+        await Logged(new InputBindingTests.Echo<double?>()).CallAsync(Input("{'kwh':1}"), default);
+        warnings.ShouldHaveSingleItem().ShouldContain("Kw has matched no field so far (did you mean \"kwh\"?)");
+        await Logged(new InputBindingTests.Echo<InputBindingTests.Holder<int?>>()).CallAsync(Input("{'kw':{'kv':1}}"), default);
+        warnings[^1].ShouldContain("did you mean \"kv\"?");
+    }
+
+    private static ModuleInput Input(string fields, string state = "", string station = "S1")
+    {
+        var input = JsonInput.Of(Quoted(fields));
+        return new ModuleInput(station, 0, input.Fragments, input.Quality) { State = Encoding.UTF8.GetBytes(Quoted(state)) };
+    }
+
+    private VersionedModule Logged(object instance) => new(PlainModule.From("m", instance), "1", new WorkerLog("m", log, warnings.Add, TimeProvider.System));
+
+    public sealed record Reading(double Kw);
+
+    public sealed record Counted(string StationId, int Count);
+
+    public class Totals
+    {
+        public int Count;
+    }
+
+    public sealed class MoreTotals : Totals
+    {
+        public int Other;
+    }
+
+    public sealed class Counter
+    {
+        public async ValueTask<Totals?> CallAsync(Reading input, CancellationToken cancellation, Totals state, ModuleInput raw)
+        {
+            await Task.Run(() => state.Count++, cancellation);
+            if (input.Kw < 0) throw new InvalidOperationException($"cannot count {raw.Station}", new IOException("negative"));
+            return input.Kw == 0 ? null : state;
+        }
+    }
+
+    public sealed class Group
+    {
+        public Dictionary<string, object> Call(IReadOnlyDictionary<string, Reading> inputs, IReadOnlyDictionary<string, Totals> state)
+        {
+            foreach (var totals in state.Values) totals.Count++;
+            return inputs.Where(one => one.Value.Kw != 0)
+                .ToDictionary(one => one.Key, object (one) => one.Value.Kw < 0 ? new IOException("negative") : state[one.Key]);
+        }
+    }
+
+    public sealed class Handler
+    {
+        public object Call(string batchId, List<Counted> results, IReadOnlyList<string> failed, int revision, int expectedCount, BatchResults raw) =>
+            new { Text = $"{batchId} {results[0].StationId}={results[0].Count} {failed.Count} {revision} {expectedCount} {raw.Module}" };
+    }
+
+    public sealed class Signature<TInput, TState, TResult>
+    {
+        public TResult? Call(TInput input, TState state) => default;
+    }
+
+    public sealed class Misnamed
+    {
+        public Totals Call(Reading input, Totals totals) => totals;
+    }
+
+    public sealed class Returning(object value)
+    {
+        public object Call(ModuleInput input) => value;
+    }
+
+    public sealed class Secretive
+    {
+        private int count;
+
+        public Reading Call(Reading input, Secretive state) => new(++state.count);
+    }
+}

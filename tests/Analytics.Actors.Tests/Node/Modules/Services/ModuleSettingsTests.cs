@@ -1,0 +1,63 @@
+using System.ComponentModel.DataAnnotations;
+using Analytics.Actors.Node.Modules;
+using Analytics.Actors.Node.Modules.Services;
+using Analytics.Actors.Tests.Node.Modules.Plain;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+
+namespace Analytics.Actors.Tests.Node.Modules.Services;
+
+/// <summary>Tests that each setting of a C# module reaches its constructor or is rejected.</summary>
+public sealed class ModuleSettingsTests
+{
+    [Fact]
+    public void Every_kind_of_member_is_set_beside_the_services()
+    {
+        var module = Create<Configured>("{'zones':['a'],'prices':{'Peak':2},'limit':5,'factor':3,'steps':[{'kw':1}]}");
+        var settings = module.Options.Value;
+        (settings.Zones.Single(), settings.Prices["PEAK"], settings.Limit, settings.Factor, settings.Steps[0].Kw).ShouldBe(("a", 2, 5, 3, 1));
+        module.Settings.ShouldBeSameAs(settings);
+        module.Time.ShouldBe(TimeProvider.System);
+        module.Clients.CreateClient("any").ShouldNotBeSameAs(module.Http);
+    }
+
+    [Theory]
+    [InlineData("{'limit':-5}", "settings.limit: The field limit must be between 1 and 1000")]
+    [InlineData("{'steps':[{'kw':1},{'kw':11}]}", "settings.steps[1].kw: ")]
+    [InlineData("{'factor':2000}", "settings: the factor exceeds the limit")]
+    [InlineData("{'twice':7}", "settings.twice: the property of Settings has no setter")]
+    public void An_invalid_setting_is_rejected_with_its_path(string settings, string message) =>
+        Should.Throw<ModuleLoadException>(() => Create<Configured>(settings)).Message.ShouldStartWith(message);
+
+    [Fact]
+    public void An_unknown_service_is_named() =>
+        Should.Throw<ModuleLoadException>(() => Create<Demanding>("{}")).Message.ShouldContain("\"IDisposable Database\"");
+
+    private static T Create<T>(string settings) =>
+        (T)new ModuleConstructor(typeof(T), new CSharpCode("m", "", "") { Settings = PlainRun.Quoted(settings) }, ModuleServices.None).Bind(null)(null);
+
+    public sealed record Configured(
+        ILogger<Configured> Log, Settings Settings, IOptions<Settings> Options, HttpClient Http, IHttpClientFactory Clients, TimeProvider Time);
+
+    public sealed record Demanding(IDisposable Database);
+
+    public sealed record Step([Range(0, 10)] int Kw);
+
+    public sealed class Settings : IValidatableObject
+    {
+        public int Factor;
+
+        public List<string> Zones { get; } = ["default"];
+
+        public Dictionary<string, int> Prices { get; } = new(StringComparer.OrdinalIgnoreCase);
+
+        [Range(1, 1000)]
+        public int Limit { get; private set; } = 10;
+
+        public int Twice => 2 * Limit;
+
+        public Step[] Steps { get; init; } = [];
+
+        public IEnumerable<ValidationResult> Validate(ValidationContext validationContext) => Factor > Limit ? [new("the factor exceeds the limit")] : [];
+    }
+}
