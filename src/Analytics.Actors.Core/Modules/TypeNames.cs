@@ -10,6 +10,8 @@ internal static class TypeNames
         [typeof(object)] = "object", [typeof(void)] = "void",
     };
 
+    public static bool IsOfFramework(Type type) => type.Namespace?.Split('.')[0] == nameof(System);
+
     public static string Of(Type type)
     {
         if (Nullable.GetUnderlyingType(type) is { } value) return $"{Of(value)}?";

@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Reflection;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
 namespace Analytics.Actors.Core.Modules.States;
@@ -24,6 +25,13 @@ internal static class RestorableMembers
         }
     }
 
+    /// <summary>True for a member that is written, but that <see cref="AddSetters"/> has found no way to read.</summary>
+    public static bool IsComputed(JsonPropertyInfo property, JsonTypeInfo type)
+    {
+        var isPopulated = (property.ObjectCreationHandling ?? type.PreferredPropertyObjectCreationHandling) == JsonObjectCreationHandling.Populate;
+        return !isPopulated && property is { Get: not null, Set: null, AssociatedParameter: null, IsExtensionData: false };
+    }
+
     /// <summary>Returns the field itself, or the field of an auto-property. Returns null for any other property.</summary>
     public static FieldInfo? StorageOf(MemberInfo? member) =>
         member as FieldInfo ?? member?.DeclaringType!.GetField($"<{member.Name}>k__BackingField", Declared);
@@ -44,7 +52,16 @@ internal static class RestorableMembers
     private static Action<object, object?>? SetterOf(PropertyInfo? property, FieldInfo? storage)
     {
         if (property?.SetMethod is { } setter) return (owner, value) => setter.Invoke(owner, BindingFlags.DoNotWrapExceptions, null, [value], null);
-        return storage is null ? null : storage.SetValue;
+        return storage is null || IsOpaque(storage.FieldType) ? null : storage.SetValue;
+    }
+
+    // JSON has none of the data of such a class, so the initial object is better than a deserialized one.
+    private static bool IsOpaque(Type type)
+    {
+        var isOwnClass = type.IsClass && !TypeNames.IsOfFramework(type) && !type.IsAssignableTo(typeof(IEnumerable));
+        if (!isOwnClass || type.IsDefined(typeof(JsonAttribute))) return false;
+        var members = type.GetMembers(BindingFlags.Instance | BindingFlags.Public);
+        return !Array.Exists(members, member => member is PropertyInfo { CanWrite: true } || StorageOf(member) is not null);
     }
 
     private static bool MayHaveComparer(Type type) => type.IsGenericType && type.IsAssignableTo(typeof(IEnumerable)) && !type.IsAssignableTo(typeof(IList));

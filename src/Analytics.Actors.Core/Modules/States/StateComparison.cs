@@ -13,6 +13,9 @@ namespace Analytics.Actors.Core.Modules.States;
 /// <param name="Problem">What happens to the value, and the remedy.</param>
 internal sealed record StateLoss(string Path, string Problem)
 {
+    /// <summary>True if all values survive, and only a later change in place would have another effect.</summary>
+    public bool MayBeHarmless { get; init; }
+
     public override string ToString() => $"state{Path} {Problem}";
 }
 
@@ -20,7 +23,7 @@ internal sealed record StateLoss(string Path, string Problem)
 /// Compares a state with the copy that the next call would receive, field by field. A check of the type alone could not tell whether a private field
 /// belongs to a stored property, or whether a member holds a derived class.
 /// </summary>
-internal sealed class StateComparison
+internal sealed class StateComparison(bool findsDuplicates)
 {
     // The serializer's default limit is 64, so anything deeper is not from JSON.
     private const int DepthMax = 200;
@@ -30,7 +33,7 @@ internal sealed class StateComparison
         + "If the value need not survive, add [JsonIgnore]");
 
     private static readonly StateLoss Duplicated = new("",
-        "is the same object as another member, but the next call receives two objects. Store its key or a copy, or make its class immutable");
+        "is the same object as another member, but the next call receives two objects. Store its key or a copy") { MayBeHarmless = true };
 
     private static readonly ConditionalWeakTable<Type, FieldInfo[]> Fields = [];
 
@@ -38,7 +41,11 @@ internal sealed class StateComparison
     private readonly Dictionary<object, object> copies = new(ReferenceEqualityComparer.Instance);
     private int depth;
 
-    public static StateLoss? FindLoss(object state, object? restored) => new StateComparison().Compare(state, restored);
+    public static StateLoss? FindLoss(object state, object? restored)
+    {
+        var loss = new StateComparison(findsDuplicates: true).Compare(state, restored);
+        return loss is { MayBeHarmless: true } ? new StateComparison(findsDuplicates: false).Compare(state, restored) ?? loss : loss;
+    }
 
     private StateLoss? Compare(object? value, object? restored)
     {
@@ -50,8 +57,7 @@ internal sealed class StateComparison
         {
             // A constructor can link an object to its owner.
             if (ReferenceEquals(copies[value], restored)) return null;
-            var isMutable = Array.Exists(Fields.GetValue(value.GetType(), FieldsOf), field => !field.IsInitOnly);
-            if (isMutable) return Duplicated;
+            if (findsDuplicates && IsMutable(value)) return Duplicated;
         }
 
         depth++;
@@ -85,8 +91,8 @@ internal sealed class StateComparison
         foreach (var field in fields)
         {
             if (Compare(field.GetValue(value), field.GetValue(restored)) is not { } loss) continue;
-            var isImplementationDetail = !field.IsPublic && IsOfFramework(field.DeclaringType!);
-            return isImplementationDetail ? NotRestored : loss with { Path = $".{NameOf(field)}{loss.Path}" };
+            var isImplementationDetail = !field.IsPublic && TypeNames.IsOfFramework(field.DeclaringType!);
+            return isImplementationDetail && !loss.MayBeHarmless ? NotRestored : loss with { Path = $".{NameOf(field)}{loss.Path}" };
         }
 
         return null;
@@ -118,7 +124,7 @@ internal sealed class StateComparison
     private static FieldInfo[] FieldsOf(Type type)
     {
         // The fields of a standard collection hold its capacity and its version, which need not survive.
-        var isStandard = type.IsArray || IsOfFramework(type) || type.Name.StartsWith('<');
+        var isStandard = type.IsArray || TypeNames.IsOfFramework(type) || type.Name.StartsWith('<');
         if (type.BaseType is null || IsMemory(type) || (isStandard && type.IsAssignableTo(typeof(IEnumerable)))) return [];
         var ignored = type.GetMembers(RestorableMembers.Declared).Where(IsIgnored).Select(RestorableMembers.StorageOf);
         return [.. type.GetFields(RestorableMembers.Declared).Where(field => !ignored.Contains(field)), .. FieldsOf(type.BaseType)];
@@ -129,7 +135,13 @@ internal sealed class StateComparison
     private static bool IsMemory(Type type) =>
         type.IsGenericType && type.GetGenericTypeDefinition() is var definition && (definition == typeof(Memory<>) || definition == typeof(ReadOnlyMemory<>));
 
-    private static bool IsOfFramework(Type type) => type.Namespace?.Split('.')[0] == nameof(System);
+    private static bool IsMutable(object value)
+    {
+        if (value is Array array) return array.Length > 0;
+        if (value is IList or IDictionary) return value is IList { IsReadOnly: false } or IDictionary { IsReadOnly: false };
+        var isStandardCollection = value is IEnumerable && value.GetType().Namespace == typeof(Queue<>).Namespace;
+        return isStandardCollection || Array.Exists(Fields.GetValue(value.GetType(), FieldsOf), field => !field.IsInitOnly);
+    }
 
     // The compiler names the field of a property or of a primary constructor's parameter "<Name>...".
     private static string NameOf(FieldInfo field) => field.Name.TrimStart('<').Split('>')[0];

@@ -20,7 +20,7 @@ public sealed class StateProperties
 
     private static readonly object[] Leaves =
     [
-        7, long.MaxValue, 0.1 + 0.2, double.NaN, double.PositiveInfinity, 1.10m, "Süd", true, DayOfWeek.Friday, TimeSpan.FromTicks(11), new DateOnly(2025, 1, 2),
+        7, long.MaxValue, 0.1 + 0.2, 1.10m, "Süd", true, DayOfWeek.Friday, TimeSpan.FromTicks(11), new DateOnly(2025, 1, 2),
         new DateTime(638_000_000_000_000_001, DateTimeKind.Utc), new DateTimeOffset(2025, 1, 2, 3, 4, 5, TimeSpan.FromHours(8)), Guid.AllBitsSet,
     ];
 
@@ -60,6 +60,7 @@ public sealed class StateProperties
         LossOf(new Field<StringBuilder> { Value = new("text") }).ShouldStartWith("state");
         LossOf(new Field<HashSet<string>> { Value = new(StringComparer.OrdinalIgnoreCase) }).ShouldStartWith("state.Value loses its comparer");
         LossOf(new Field<Field<int>[]> { Value = [shared, shared] }).ShouldStartWith("state.Value[] is the same object as another member");
+        LossOf(Enumerable.Repeat(new List<int>(), 2).ToList()).ShouldStartWith("state[] is the same object");
 
         static string? LossOf(object state) => ModuleResult.Nothing.WithSerializedState(state).StateLoss?.ToString();
     }
@@ -71,6 +72,14 @@ public sealed class StateProperties
         ((WithMatrix)restored!).Count.ShouldBe(2);
         loss.ShouldStartWith("state.Cache is not restored");
         RoundTrip(new WithMatrix { Count = 2, Ignored = 5 }).Loss.ShouldBeNull();
+    }
+
+    [Fact]
+    public void NaN_fails_a_property_and_an_object_without_public_data_keeps_its_initial_value()
+    {
+        Should.Throw<ArgumentException>(() => RoundTrip(new Manual<double> { Value = double.NaN }));
+        RoundTrip(new Field<double> { Value = double.NaN }).Loss.ShouldBeNull();
+        ((WithMatrix)RoundTrip(new WithMatrix()).Restored!).Gain.Value.ShouldBe(10);
     }
 
     [Theory]
@@ -112,6 +121,8 @@ public sealed class StateProperties
         public double[,]? Cache;
 
         public int Count { get; set; }
+
+        public Hidden<int> Gain { get; } = (Hidden<int>)Wrap(10, typeof(Hidden<>));
 
         [JsonIgnore]
         public int Ignored { get; set; }
