@@ -10,19 +10,18 @@ internal sealed record InputSchema(IReadOnlyList<InputField> Fields, bool IsOpen
     public static InputSchema Of(PipelineConfiguration pipeline, ModuleConfiguration module)
     {
         var parts = module.Topics.Select(topic => Of(pipeline.Topics[topic], isSpan: module.SpanTopics.Contains(topic))).ToList();
+        var lastOpen = parts.FindLastIndex(part => part.IsOpen);
         // If topics share a name, its type depends on which of them have data.
-        var fields = parts.SelectMany(part => part.Fields).GroupBy(field => field.Name, StringComparer.Ordinal)
+        var fields = parts.SelectMany((part, index) => part.Fields.Select(field => field with { CanBeOverwritten = index < lastOpen }))
+            .GroupBy(field => field.Name, StringComparer.Ordinal)
             .Select(namesakes => namesakes.Distinct().ToList() is [var only] ? only : new InputField(namesakes.Key));
-        return new InputSchema([.. fields], parts.Exists(part => part.IsOpen));
+        return new InputSchema([.. fields], IsOpen: lastOpen >= 0);
     }
 
     /// <param name="isSpan">True if the module receives the entries of an event-time window.</param>
     public static InputSchema Of(TopicConfiguration topic, bool isSpan = false)
     {
-        // The device protocol defines the content of its views, apart from grids.
-        var isDefinedByProtocol = topic is { View: not null, Grid: null };
-        if (topic.ShapeField is not { } member) return isDefinedByProtocol ? Undeclared : ContentOf(topic, isSpan);
-        if (isDefinedByProtocol) return new InputSchema([new InputField(member)], IsOpen: false);
+        if (topic.ShapeField is not { } member) return ContentOf(topic, isSpan);
         var listDepth = topic.Shape is ShapeKind.Devices or ShapeKind.Orders ? 1 : 0;
         return new InputSchema([new InputField(member, FieldType.Object, listDepth) { Content = ContentOf(topic, isSpan) }], IsOpen: false);
     }
@@ -40,7 +39,11 @@ internal sealed record InputSchema(IReadOnlyList<InputField> Fields, bool IsOpen
         var hasSeveralEntries = isSpan || (topic.Window > 1 && topic.Mode != UpdateMode.Merge);
         var isWindow = topic.Shape == ShapeKind.Fields && hasSeveralEntries;
         var listDepth = isWindow || topic.Shape == ShapeKind.Columns ? 1 : 0;
-        return new InputSchema([.. Selected(topic.Fields, listDepth).Select(field => field with { IsWindow = isWindow })], IsOpen: false);
+        var fields = Selected(topic.Fields, listDepth).Select(field => field with { IsWindow = isWindow && !topic.Pad && !isSpan });
+        // The padding 0 fits only a list of numbers.
+        if (isWindow && topic is { Pad: true, Fill: FillStrategy.Zero })
+            fields = fields.Select(field => field is { Type: FieldType.Number, ListDepth: 1 } ? field : new InputField(field.Name, ListDepth: 1));
+        return new InputSchema([.. fields], IsOpen: false);
     }
 
     private static IEnumerable<InputField> FieldsOf(GridConfiguration grid)
@@ -80,8 +83,11 @@ internal sealed record InputField(string Name, FieldType Type = FieldType.Any, i
     /// <summary>The fields of an object, or null if they are not declared.</summary>
     public InputSchema? Content { get; init; }
 
-    /// <summary>True if the outer list has one value per entry of a window. A single entry can come without that list.</summary>
+    /// <summary>True if the outer list has the entries of a window, and a single entry comes without that list.</summary>
     public bool IsWindow { get; init; }
+
+    /// <summary>True if a later topic with undeclared fields, such as a dependency, may supply another type under this name.</summary>
+    public bool CanBeOverwritten { get; init; }
 
     /// <summary>True if the field has a value whenever its topic has data.</summary>
     public bool IsAlwaysPresent { get; init; }

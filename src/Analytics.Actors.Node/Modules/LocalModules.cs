@@ -60,8 +60,8 @@ internal sealed class LocalModules : IAsyncDisposable
     };
 
     /// <summary>
-    /// Waits until the Python modules have loaded, and returns those whose function has, or lacks, the parameter <c>state</c>. Other code
-    /// is in neither set, because any of its calls can return a state.
+    /// Waits until the Python modules have loaded, and returns the functions and plain classes that have, or lack, the parameter <c>state</c>.
+    /// Other code is in neither set, because any of its calls can return a state.
     /// </summary>
     public async Task<(HashSet<string> Stateful, HashSet<string> Stateless)> FindStateUseAsync(CancellationToken cancellation)
     {
@@ -73,6 +73,8 @@ internal sealed class LocalModules : IAsyncDisposable
             if (python.Workers.Code is { } code) (code.TakesState ? stateful : stateless).Add(python.Name);
         }
 
+        foreach (var (name, module) in ByName)
+            if (ModuleInstances.AdapterOf(module)?.KeepsState is { } keepsState) (keepsState ? stateful : stateless).Add(name);
         return (stateful, stateless);
     }
 

@@ -30,6 +30,9 @@ internal interface IModuleAdapter : IModule
 
     /// <summary>Null if the class reads the raw input.</summary>
     ITypedInput? Input => null;
+
+    /// <summary>Whether the calls return a private state. Null if the signature does not show it.</summary>
+    bool? KeepsState => null;
 }
 
 /// <summary>The input type of a plain class.</summary>
@@ -57,7 +60,9 @@ internal static class ModuleInstances
         return default;
     }
 
-    public static ITypedInput? InputOf(IModule? module) => (((module as IVersionedModule)?.Code ?? module) as IModuleAdapter)?.Input;
+    public static ITypedInput? InputOf(IModule? module) => AdapterOf(module)?.Input;
+
+    public static IModuleAdapter? AdapterOf(IModule? module) => ((module as IVersionedModule)?.Code ?? module) as IModuleAdapter;
 
     public static WorkerLog? LogOf(IModule? module) => (module as WorkerModule)?.Log ?? (module as IVersionedModule)?.Log;
 

@@ -20,8 +20,7 @@ internal sealed partial class CSharpSources
         this.name = name;
         var type = Template.TypeName(name);
         var input = new InputRecord($"{type}Input", InputSchema.Of(topic).Fields.Where(field => field.Name != Station.Name).Prepend(Station));
-        var (property, measured) = input.Properties.Where(one => one.Field.Type == FieldType.Number).OrderBy(one => one.Field.Name != PowerField)
-            .FirstOrDefault();
+        var (property, measured) = input.Properties.Where(one => IsMeasurement(one.Field)).OrderBy(one => one.Field.Name != PowerField).FirstOrDefault();
         parts["TOPIC"] = topic.Name;
         parts["INPUT"] = input.ToString();
         parts["USINGS"] = UsingsOf(parts["INPUT"]);
@@ -37,6 +36,8 @@ internal sealed partial class CSharpSources
     public string Module => Fill("Module.cs");
 
     public string Tests => Fill("ModuleTests.cs");
+
+    private static bool IsMeasurement(InputField field) => field.Type == FieldType.Number && (field.ListDepth < 2 || field.IsAlwaysPresent);
 
     private static string UsingsOf(string code)
     {

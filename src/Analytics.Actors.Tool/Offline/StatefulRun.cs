@@ -18,6 +18,9 @@ internal sealed class StatefulRun(PastRecords past, HashSet<string> stateful, Te
     private readonly HashSet<string> withResult = new(StringComparer.Ordinal);
     private readonly Dictionary<string, long> firstCallMs = new(StringComparer.Ordinal);
 
+    /// <summary>The modules that are known to keep no private state.</summary>
+    public IReadOnlyCollection<string> Stateless { get; init; } = [];
+
     /// <summary>Returns false once the command has produced output that it cannot withdraw.</summary>
     public Func<bool> CanRepeat { get; init; } = () => true;
 
@@ -36,8 +39,9 @@ internal sealed class StatefulRun(PastRecords past, HashSet<string> stateful, Te
     /// <summary>
     /// Returns the note for a user's C# module that may keep state although no call has returned one. Returns null for other modules.
     /// </summary>
-    public static string? UnknownStateNote(ModuleConfiguration? module, IReadOnlySet<string> stateful) =>
-        module is { Code.Language: ModuleLanguage.CSharp } && !stateful.Contains(module.Name)
+    /// <param name="known">The modules that are known to keep a state, or to keep none.</param>
+    public static string? UnknownStateNote(ModuleConfiguration? module, IEnumerable<string> known) =>
+        module is { Code.Language: ModuleLanguage.CSharp } && !known.Contains(module.Name)
             ? $"Note: {module.Name} returned no private state, so its results assume an empty state. If the module keeps state, return it with every call."
             : null;
 
@@ -66,7 +70,7 @@ internal sealed class StatefulRun(PastRecords past, HashSet<string> stateful, Te
                     $"Warning: {module} keeps private state, which lacks the calls before {RecordTimestamp.Format(firstMs)}. "
                     + "Write to a file, so that the command can start again from the oldest records in Kafka.").ConfigureAwait(false);
             }
-            else if (withResult.Contains(module) && UnknownStateNote(past.Pipeline.Modules.GetValueOrDefault(module), stateful) is { } note)
+            else if (withResult.Contains(module) && UnknownStateNote(past.Pipeline.Modules.GetValueOrDefault(module), stateful.Concat(Stateless)) is { } note)
             {
                 await error.WriteLineAsync(note).ConfigureAwait(false);
             }

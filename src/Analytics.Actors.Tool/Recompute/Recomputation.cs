@@ -24,7 +24,7 @@ internal static class Recomputation
             await RequireCodeAsync(enabled.Name, modules.ByName.GetValueOrDefault(enabled.Name), code, cancellation).ConfigureAwait(false);
 
         foreach (var enabled in request.Pipeline.Callables) CheckVersion(request, enabled, modules, error);
-        var (stateful, _) = await modules.FindStateUseAsync(cancellation).ConfigureAwait(false);
+        var (stateful, stateless) = await modules.FindStateUseAsync(cancellation).ConfigureAwait(false);
         RecomputeObserver? run = null;
         await PastCalls.WithStateAsync(stateful, async () =>
         {
@@ -38,7 +38,7 @@ internal static class Recomputation
                 .ConfigureAwait(false);
             OfflineRun.Run(records, run = new RecomputeObserver(request, calls, uploads), error, cancellation);
         }).ConfigureAwait(false);
-        foreach (var note in Notes(request, run!, stateful)) await error.WriteLineAsync(note).ConfigureAwait(false);
+        foreach (var note in Notes(request, run!, stateful, stateless)) await error.WriteLineAsync(note).ConfigureAwait(false);
         return run!;
     }
 
@@ -64,7 +64,7 @@ internal static class Recomputation
             $"Cannot load module {name}: {reason}\nThe code runs on this machine, from {string.Join(", ", code.Folders)}. Use --config to change the folders.");
     }
 
-    private static IEnumerable<string> Notes(RecomputeRequest request, RecomputeObserver run, HashSet<string> stateful)
+    private static IEnumerable<string> Notes(RecomputeRequest request, RecomputeObserver run, HashSet<string> stateful, HashSet<string> stateless)
     {
         foreach (var (name, firstMs) in run.FirstCallMs)
         {
@@ -72,7 +72,7 @@ internal static class Recomputation
             if (stateful.Contains(name) || declared.ReadsOwnOutput)
                 yield return StatefulRun.StartNote(
                     name, stateful.Contains(name) ? "keeps private state" : "reads its own previous result", firstMs);
-            if (StatefulRun.UnknownStateNote(declared, stateful) is { } note) yield return note;
+            if (StatefulRun.UnknownStateNote(declared, stateful.Concat(stateless)) is { } note) yield return note;
             if (declared.IntervalMs is not null)
                 yield return $"Note: The interval of {name} starts with each station's oldest record in Kafka. The live calls may have had other times.";
         }

@@ -13,7 +13,7 @@ internal static class ReceivedInput
     /// <summary>The maximum JSON depth. A record may be 64 levels deep, and an input nests it a few levels further.</summary>
     public const int DepthMax = 128;
 
-    private const string StationId = "stationId", Quality = "_data_quality";
+    private const string StationId = "stationId", Window = "_window", Quality = "_data_quality";
 
     /// <summary>Builds an input from JSON fields, which may include the fields that the input generates itself.</summary>
     /// <param name="station">The station id, or empty to use the id in the JSON.</param>
@@ -23,6 +23,8 @@ internal static class ReceivedInput
     {
         if (station.Length == 0) station = members[StationId]?.ToString() ?? "";
         var quality = members[Quality] as JsonObject;
+        var span = SpanOf(members[Window]);
+        if (span is not null) members.Remove(Window);
         members.Remove(StationId);
         members.Remove(Quality);
         var fields = JsonFragment.Parse(Encoding.UTF8.GetBytes(members.ToJsonString()));
@@ -40,7 +42,7 @@ internal static class ReceivedInput
                 FilledPeriods = [.. Entries("filled_periods").Select(topic => KeyValuePair.Create(topic.Key, (int)Number(topic.Value)))],
                 StaleTopics = Names("stale_topics"),
                 Overwritten = Names("overwritten"),
-            }) { State = state is null ? null : Encoding.UTF8.GetBytes(state.ToJsonString()) };
+            }) { Span = span, State = state is null ? null : Encoding.UTF8.GetBytes(state.ToJsonString()) };
         }
         catch (Exception failure) when (failure is InvalidOperationException or FormatException)
         {
@@ -50,6 +52,15 @@ internal static class ReceivedInput
         IReadOnlyList<string> Names(string list) => [.. (quality?[list]?.AsArray() ?? []).Select(name => name!.GetValue<string>())];
         JsonObject Entries(string list) => quality?[list]?.AsObject() ?? [];
         static double Number(JsonNode? value) => value is null ? 0 : double.Parse(value.ToJsonString(), System.Globalization.CultureInfo.InvariantCulture);
+    }
+
+    private static EventSpan? SpanOf(JsonNode? window)
+    {
+        if (window is not JsonObject fields || fields["revision"] is not JsonValue number || !number.TryGetValue<int>(out var revision)) return null;
+        return TimeOf(fields["start"]) is { } startMs && TimeOf(fields["end"]) is { } endMs ? new EventSpan(startMs, endMs, revision) : null;
+
+        static long? TimeOf(JsonNode? time) => time is JsonValue text && text.TryGetValue<DateTime>(out var read) && read.Kind == DateTimeKind.Utc
+            ? new DateTimeOffset(read).ToUnixTimeMilliseconds() : null;
     }
 
     // The JSON does not say which topic a field comes from. Grids and views have their own accessors, so they claim their declared fields.

@@ -15,6 +15,8 @@ internal sealed class GroupAdapter(string name, StationSignature signature, obje
 
     public ITypedInput? Input => signature.Input;
 
+    public bool? KeepsState => signature.KeepsState;
+
     public override async ValueTask<StationOutcomes> CallAsync(IReadOnlyList<ModuleInput> inputs, CancellationToken cancellation)
     {
         var outcomes = new StationOutcomes();

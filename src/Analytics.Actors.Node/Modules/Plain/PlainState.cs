@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Modules.States;
 using Analytics.Actors.Node.Workers;
@@ -11,7 +12,12 @@ namespace Analytics.Actors.Node.Modules.Plain;
 internal sealed class PlainState
 {
     // The format is that of WithSerializedState, so a module keeps its states when it becomes a plain class.
-    private static readonly JsonSerializerOptions Lenient = StateSerializer.Extend(new JsonSerializerOptions { PropertyNameCaseInsensitive = true });
+    private static readonly JsonSerializerOptions Lenient = new(StateSerializer.Extend(null))
+    {
+        PropertyNameCaseInsensitive = true,
+        TypeInfoResolver = StateSerializer.Extend(null).TypeInfoResolver!.WithAddedModifier(SkipComputedProperties),
+    };
+
     private static readonly JsonSerializerOptions Strict = new(Lenient) { UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow };
     private static readonly byte[] Empty = "{}"u8.ToArray();
 
@@ -72,7 +78,15 @@ internal sealed class PlainState
         }
 
         var loss = StateSerializer.FindLoss(state, () => JsonSerializer.Deserialize(json, Type, Lenient));
-        return loss is null ? json : throw new ModuleCallException($"the {loss}");
+        if (loss is { MayBeHarmless: false }) throw new ModuleCallException($"the {loss}");
+        if (loss is not null) ModuleScope.Current?.Lost($"state{loss.Path}", loss.Problem);
+        return json;
+    }
+
+    // A mean of no values would throw.
+    private static void SkipComputedProperties(JsonTypeInfo type)
+    {
+        foreach (var property in type.Properties.Where(property => RestorableMembers.IsComputed(property, type))) property.Get = null;
     }
 
     private static string Sentence(Exception failure) => failure.Message.TrimEnd('.');

@@ -14,6 +14,8 @@ internal sealed class StationAdapter(string name, StationSignature signature, ob
 
     public ITypedInput? Input => signature.Input;
 
+    public bool? KeepsState => signature.KeepsState;
+
     public async ValueTask<ModuleResult> CallAsync(ModuleInput input, CancellationToken cancellation)
     {
         var arguments = signature.ArgumentsOf(input, cancellation);

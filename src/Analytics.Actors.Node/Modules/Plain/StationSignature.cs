@@ -2,6 +2,8 @@ using System.Collections;
 using System.Reflection;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Modules.Plain.Binding;
+using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Node.Workers.Output;
 
 namespace Analytics.Actors.Node.Modules.Plain;
 
@@ -9,6 +11,8 @@ namespace Analytics.Actors.Node.Modules.Plain;
 internal sealed class StationSignature
 {
     private const int None = -1;
+
+    private readonly bool assignsState;
 
     /// <exception cref="ModuleLoadException">The signature is not valid.</exception>
     public StationSignature(PlainMethod method, bool isVectorized)
@@ -29,6 +33,7 @@ internal sealed class StationSignature
             else if (isState && State is null && type is not null)
             {
                 StatePosition = parameter.Position;
+                assignsState = ParameterAssignments.Exist(parameter);
                 State = new PlainState(type, canBeReplaced: isVectorized && !parameter.ParameterType.Name.StartsWith("IReadOnly", StringComparison.Ordinal));
             }
             else if (type is not null)
@@ -51,6 +56,9 @@ internal sealed class StationSignature
 
     public int StatePosition { get; } = None;
 
+    /// <summary>Null if the method has no parameter for a state, but can read one from the raw input.</summary>
+    public bool? KeepsState => State is null && ValueTypes.Contains(typeof(ModuleInput)) ? null : State is not null;
+
     public static bool TakesGroups(PlainMethod method) => method.Parameters is [var first, ..] && DictionaryValueOf(first.ParameterType) is not null;
 
     public static Type DictionaryOf(Type value) => typeof(Dictionary<,>).MakeGenericType(typeof(string), value);
@@ -70,8 +78,14 @@ internal sealed class StationSignature
         return arguments;
     }
 
-    public ModuleResult WithState(ModuleResult result, object? state) => result.State.IsEmpty ? result.WithState(State!.Write(state))
-        : throw new Workers.ModuleCallException("the method has a parameter \"state\", and also returns a ModuleResult with a state. Use only one of them");
+    public ModuleResult WithState(ModuleResult result, object? state)
+    {
+        if (!result.State.IsEmpty)
+            throw new ModuleCallException("the method has a parameter \"state\", and also returns a ModuleResult with a state. Use only one of them");
+        if (assignsState)
+            ModuleScope.Current?.Lost("state", "is assigned in the method, but the node saves only the object that it has passed. Change its members instead");
+        return result.WithState(State!.Write(state));
+    }
 
     private static Type? ValueTypeOf(ParameterInfo parameter, bool isVectorized)
     {

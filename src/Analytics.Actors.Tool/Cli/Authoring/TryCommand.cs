@@ -196,9 +196,12 @@ internal sealed class TryCommand
             : await PastBatch.FindAsync(target, configured, configured.Modules[wanted], batchId, selected!, nowMs, cancellation)
                 .ConfigureAwait(false);
         var repeatNote = $"{wanted} keeps private state. Repeating its earlier calls, from an empty state at the oldest record.";
+        HashSet<string> stateless = [];
         if (isPast)
         {
-            stateful.UnionWith((await modules.FindStateUseAsync(cancellation).ConfigureAwait(false)).Stateful);
+            var stateUse = await modules.FindStateUseAsync(cancellation).ConfigureAwait(false);
+            stateful.UnionWith(stateUse.Stateful);
+            stateless = stateUse.Stateless;
             if (debugged is null && stateful.Contains(wanted)) await error.WriteLineAsync(repeatNote).ConfigureAwait(false);
             await PastCalls.WithStateAsync(stateful, RebuildAsync).ConfigureAwait(false);
         }
@@ -235,7 +238,7 @@ internal sealed class TryCommand
         if (await call.RunAsync(module, given!, cancellation).ConfigureAwait(false) is { } code)
         {
             if (log is not null && code == CommandRoot.Done
-                && StatefulRun.UnknownStateNote(configured.Modules[wanted], stateful) is { } note)
+                && StatefulRun.UnknownStateNote(configured.Modules[wanted], stateful.Concat(stateless)) is { } note)
                 await error.WriteLineAsync(note).ConfigureAwait(false);
             return code;
         }

@@ -64,7 +64,7 @@ internal sealed class EvaluateCommand(Func<DataSetEvaluation, InvocationConfigur
             A module must declare "forecast" in the pipeline.
 
             Calls whose window is not yet full, and periods without a measured value, are not scored.
-            --every never changes a forecast. It omits calls only of a Python module without private state whose results no module reads.
+            --every never changes a forecast. It omits calls only of a function or a plain class without private state whose results no module reads.
 
             Examples:
               analytics evaluate --module load_prediction --since 7d
@@ -122,7 +122,7 @@ internal sealed class EvaluateCommand(Func<DataSetEvaluation, InvocationConfigur
         };
         // The tables can fill a screen, so the count of dead letters follows them.
         await using var summary = new StringWriter();
-        var run = new StatefulRun(past, stateful, error, cancellation) { SummaryOutput = summary };
+        var run = new StatefulRun(past, stateful, error, cancellation) { Stateless = stateless, SummaryOutput = summary };
         ForecastFile? file = null;
         IReadOnlyList<ModuleEvaluation> results;
         try

@@ -59,7 +59,7 @@ internal sealed class ExportCommand
         // The model that the examples will train usually does not exist yet, so the module's code and files are not loaded.
         var withCode = OfflineModules.HasReader(pipeline, name) ? pipeline : OfflineModules.Without(pipeline, name);
         await using var modules = LocalModules.Load(withCode, past.Code, error);
-        var (stateful, _) = await modules.FindStateUseAsync(cancellation).ConfigureAwait(false);
+        var (stateful, stateless) = await modules.FindStateUseAsync(cancellation).ConfigureAwait(false);
         var count = 0L;
         var note = "";
         var everyMs = (long?)parse.GetValue(every)?.TotalMilliseconds;
@@ -67,7 +67,7 @@ internal sealed class ExportCommand
         FileStream? stream = null;
         try
         {
-            var run = new StatefulRun(past, stateful, error, cancellation) { CanRepeat = () => file is not null || count == 0 };
+            var run = new StatefulRun(past, stateful, error, cancellation) { Stateless = stateless, CanRepeat = () => file is not null || count == 0 };
             (await run.RunAsync(Start).ConfigureAwait(false)).Finish(past.IsCutOff);
             if (count == 0)
                 throw new InvalidDataException($"Nothing was exported, because these records produce no input for module {name}.");

@@ -30,6 +30,7 @@ public sealed class RestoredInputTests
     [InlineData(""" "mode": "device", "device": "total", "shape": { "kind": "devices", "member": "all" } """)]
     [InlineData(""" "ocpp": "availability" """)]
     [InlineData(""" "ocpp": "status" """)]
+    [InlineData(""" "ocpp": "errors" """)]
     public void A_restored_replayed_rehearsed_or_received_input_equals_the_live_one(string topic)
     {
         var node = new CoreNode($$"""
@@ -57,6 +58,13 @@ public sealed class RestoredInputTests
         }
 
         Values(ReceivedInput.Of(JsonNode.Parse(live.ToJson())!.AsObject(), pipeline)).ShouldBe(Values(live), "received");
+    }
+
+    [Fact]
+    public void A_received_input_has_its_event_time_window()
+    {
+        var live = new ModuleInput("S1", 0, [], JsonInput.Of("{}").Quality) { Span = new EventSpan(1_000, 2_500, 2) };
+        ReceivedInput.Of(JsonNode.Parse(live.ToJson())!.AsObject(), Pipeline.PipelineFiles.DefaultConfiguration()).Span.ShouldBe(live.Span);
     }
 
     private static void Send(CoreNode node, string topic, int number)

@@ -59,7 +59,8 @@ internal sealed record BoundMember(string Name, string? ExactName, ValueReader R
     public object? ForAbsent(IReadOnlyCollection<string> names, string? cause = null)
     {
         if (!IsOptional) throw BindingException.Missing(Reader.Type, cause is null ? $"matches no field ({Alternatives(names)})" : $"is missing. {cause}");
-        if (cause is null && !isNameChecked)
+        var mayBeMisspelled = !isNameChecked && (cause is null || NearestName.Find(UsualName, names) is not null);
+        if (mayBeMisspelled)
         {
             isNameChecked = true;
             ModuleScope.Current?.Hint($"the input's optional property {Name} has matched no field so far ({Alternatives(names)}). Check its name");
@@ -85,7 +86,7 @@ internal sealed record BoundMember(string Name, string? ExactName, ValueReader R
 
             isNameChecked = true;
             var declared = schema.Fields[names.IndexOf(name)];
-            if (Reader.Accepts(declared)) return declared;
+            if (declared.CanBeOverwritten || Reader.Accepts(declared)) return declared;
             var type = TypeNames.Of(Reader.Type);
             // A field without a type can only need more lists.
             var fitting = declared.Type == FieldType.Any ? NaturalTypes.InLists(type, declared.ListDepth - Reader.ListDepth) : NaturalTypes.Of(declared);

@@ -32,11 +32,12 @@ internal sealed class DictionaryReader(Type concrete, Type keyType, Elements val
     {
         if (keyType == typeof(string)) return name;
         if (keyType.IsEnum) return Enum.TryParse(keyType, name, ignoreCase: true, out var member) ? member : null;
+        if (keyType == typeof(DateOnly)) return DateOnly.TryParseExact(name, "O", out var day) ? day : null;
         try
         {
             return TypeDescriptor.GetConverter(keyType).ConvertFromInvariantString(name);
         }
-        catch (ArgumentException)
+        catch (Exception wrong) when (wrong is ArgumentException or FormatException)
         {
             return null;
         }

@@ -15,7 +15,6 @@ internal sealed class InputBinder : ITypedInput
 
     private static readonly string[] OwnFields = [StationField, "_window", "_data_quality"];
     private static readonly InputSchema StationSchema = new([new InputField(StationField, FieldType.Text)], IsOpen: false);
-    private static readonly JsonElement Null = JsonElement.Parse("null");
 
     private readonly ObjectReader reader;
     private readonly Func<ModuleInput, BoundMember, int, object?> read;
@@ -52,7 +51,7 @@ internal sealed class InputBinder : ITypedInput
     {
         try
         {
-            return reader.Create(input, read);
+            return reader.Create(input, read, NamesIn);
         }
         catch (BindingException wrong)
         {
@@ -88,16 +87,15 @@ internal sealed class InputBinder : ITypedInput
         if (source.FindIn(input, member) is not { } name)
             return source is { Declared: null, OwnField: { } own } ? ReadOwnField(input, member, own) : ForAbsent(input, member, source);
 
-        var value = member.Reader.Read(input.Fragments[input.FragmentIndexOf(name)].Fragment!, name);
-        // The only entry of a window is not in a list, even if its value is missing.
-        if (source.Declared is { IsWindow: true } && member.Reader is ListReader list) value ??= list.ReadSingle(Null);
-        return member.For(value);
+        var fragment = input.Fragments[input.FragmentIndexOf(name)].Fragment!;
+        return member.For(source.Declared is { IsWindow: true } && member.Reader is ListReader list
+            ? list.ReadWindow(fragment, name) : member.Reader.Read(fragment, name));
     }
 
     private static object? ForAbsent(ModuleInput input, BoundMember member, Source source)
     {
         List<string> emptyTopics = [.. input.Quality.MissingTopics, .. input.Quality.FailedTopics.Select(topic => topic.Key)];
-        if (emptyTopics.Count > 0) return member.ForAbsent([], $"The station has no usable data of {string.Join(", ", emptyTopics)}");
+        if (emptyTopics.Count > 0) return member.ForAbsent(NamesIn(input), $"The station has no usable data of {string.Join(", ", emptyTopics)}");
         if (source.Declared is { } declared) return member.ForAbsent([], $"The station's records lack the field \"{declared.Name}\"");
         return member.ForAbsent(NamesIn(input));
     }

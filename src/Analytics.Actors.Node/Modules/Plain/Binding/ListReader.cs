@@ -44,14 +44,22 @@ internal sealed class ListReader(Type type, Elements elements, Func<Array, objec
     public override bool Accepts(InputField field) =>
         field.ListDepth > 0 ? elements.Reader.Accepts(field with { ListDepth = field.ListDepth - 1 }) : field.Type == FieldType.Any;
 
-    /// <summary>Reads a value as a list of one element.</summary>
-    public object ReadSingle(JsonElement value) => Collect([value], 1);
+    /// <summary>Reads a window whose only entry comes without a list, even if that entry is missing, empty or a list of missing values.</summary>
+    public object? ReadWindow(InputFragment fragment, string name)
+    {
+        if (CopyOf(fragment, name) is { } array) return fromArray(array);
+        using var document = Parse(fragment.GetJson(name));
+        var value = document.RootElement;
+        var isList = value.ValueKind == JsonValueKind.Array;
+        var lacksRows = isList && ListDepth > 1 && value.EnumerateArray().All(entry => entry.ValueKind != JsonValueKind.Array);
+        return !isList || lacksRows ? Collect([value], 1) : Read(value);
+    }
 
     protected override object? Convert(JsonElement value)
     {
         if (Type == typeof(byte[]) && value.ValueKind == JsonValueKind.String && value.TryGetBytesFromBase64(out var bytes)) return bytes;
         // A window with only one entry has single values instead of lists.
-        if (isProperty && !MayHaveDepth(value, ListDepth)) return ReadSingle(value);
+        if (isProperty && !MayHaveDepth(value, ListDepth)) return Collect([value], 1);
         return value.ValueKind == JsonValueKind.Array ? Collect(value.EnumerateArray(), value.GetArrayLength()) : throw BindingException.WrongType(value, Type);
     }
 

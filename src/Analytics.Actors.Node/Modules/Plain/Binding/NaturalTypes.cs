@@ -20,6 +20,8 @@ internal static class NaturalTypes
         };
         var canHoldMissing = element is "double" or "JsonElement";
         var hasNullElements = field is { ListDepth: > 0, IsAlwaysPresent: false, Content: null } && !canHoldMissing;
+        // An entry of a window can lack its whole list.
+        if (field is { ListDepth: 2, IsAlwaysPresent: false }) return $"{element}[]?[]";
         return InLists(hasNullElements ? $"{element}?" : element, field.ListDepth);
     }
 

@@ -2,6 +2,7 @@ using System.Reflection;
 using System.Text.Json;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Windows;
+using Analytics.Actors.Node.Workers.Output;
 
 namespace Analytics.Actors.Node.Modules.Plain.Binding;
 
@@ -12,16 +13,21 @@ internal sealed class ObjectReader(Type type, ConstructorInfo? constructor) : Va
     private readonly ConstructorInvoker? invoker = constructor is null ? null : ConstructorInvoker.Create(constructor);
     private readonly int parameterCount = constructor?.GetParameters().Length ?? 0;
     private readonly List<BoundMember> members = [];
+    private bool hasCheckedSkipped;
 
     /// <summary>The parameters of the constructor, followed by the other members.</summary>
     public IReadOnlyList<BoundMember> Members => members;
+
+    /// <summary>The names of the members that hold data but receive none.</summary>
+    public IReadOnlyList<string> Skipped { get; set; } = [];
 
     /// <summary>A member can have the type of its owner, so the reader exists before its members.</summary>
     public void Add(BoundMember member) => members.Add(member);
 
     /// <param name="read">Returns the value of the member with an index.</param>
-    public object Create<TSource>(TSource source, Func<TSource, BoundMember, int, object?> read)
+    public object Create<TSource>(TSource source, Func<TSource, BoundMember, int, object?> read, Func<TSource, IEnumerable<string>> namesOf)
     {
+        if (!hasCheckedSkipped) WarnOfSkipped(namesOf(source));
         var values = new object?[members.Count];
         for (var index = 0; index < values.Length; index++)
         {
@@ -43,7 +49,7 @@ internal sealed class ObjectReader(Type type, ConstructorInfo? constructor) : Va
     }
 
     public override object? Read(InputFragment fragment, string name) =>
-        fragment is NestedFragment { Inner: var inner } ? Create(inner, ReadField) : base.Read(fragment, name);
+        fragment is NestedFragment { Inner: var inner } ? Create(inner, ReadField, fields => fields.Names) : base.Read(fragment, name);
 
     public override bool Accepts(InputField field)
     {
@@ -53,7 +59,17 @@ internal sealed class ObjectReader(Type type, ConstructorInfo? constructor) : Va
     }
 
     protected override object Convert(JsonElement value) =>
-        value.ValueKind == JsonValueKind.Object ? Create(value, ReadProperty) : throw BindingException.WrongType(value, Type);
+        value.ValueKind == JsonValueKind.Object ? Create(value, ReadProperty, NamesOf) : throw BindingException.WrongType(value, Type);
+
+    private void WarnOfSkipped(IEnumerable<string> names)
+    {
+        hasCheckedSkipped = true;
+        var unused = names.Select(BoundMember.Normalize).Except(members.Select(member => BoundMember.Normalize(member.UsualName)));
+        foreach (var name in Skipped.IntersectBy(unused, BoundMember.Normalize))
+            ModuleScope.Current?.Hint($"the input's {Type.Name}.{name} does not receive the field of its name. Make it public, and give it a setter");
+    }
+
+    private static List<string> NamesOf(JsonElement owner) => [.. owner.EnumerateObject().Select(property => property.Name)];
 
     private static object? ReadField(InputFragment fields, BoundMember member, int index) =>
         member.FindIn(fields.Names) is { } name ? member.For(member.Reader.Read(fields, name)) : member.ForAbsent(fields.Names);
@@ -62,7 +78,7 @@ internal sealed class ObjectReader(Type type, ConstructorInfo? constructor) : Va
     {
         if (!owner.TryGetProperty(member.UsualName, out var value))
         {
-            var names = owner.EnumerateObject().Select(property => property.Name).ToList();
+            var names = NamesOf(owner);
             if (member.FindIn(names) is not { } name) return member.ForAbsent(names);
             value = owner.GetProperty(name);
         }

@@ -90,7 +90,7 @@ internal sealed class ValueReaders
         var key = contract.KeyType!;
         var standard = typeof(Dictionary<,>).MakeGenericType(key, contract.ElementType!);
         var concrete = standard.IsAssignableTo(contract.Type) ? standard : contract.Type;
-        var hasSimpleKeys = key == typeof(string) || key.IsPrimitive || key.IsEnum;
+        var hasSimpleKeys = key == typeof(string) || key.IsPrimitive || key.IsEnum || key == typeof(DateOnly) || key == typeof(Guid);
         var canBeFilled = concrete.IsAssignableTo(typeof(IDictionary)) && concrete.GetConstructor(Type.EmptyTypes) is not null;
         return hasSimpleKeys && canBeFilled ? new DictionaryReader(concrete, key, ElementsOf(contract.ElementType!, annotations))
             : throw Unsupported(contract.Type, "Use a Dictionary with string or number keys");
@@ -99,8 +99,9 @@ internal sealed class ValueReaders
     private ObjectReader ForObject(JsonTypeInfo contract)
     {
         var type = contract.Type;
-        var isOwnClass = !type.IsAbstract && type.Namespace?.Split('.')[0] != nameof(System) && type != typeof(Core.Windows.NumericSeries);
+        var isOwnClass = !type.IsAbstract && !TypeNames.IsOfFramework(type) && type != typeof(Core.Windows.NumericSeries);
         if (!isOwnClass) throw Unsupported(type, "Use a simple type, an array, or your own record or class");
+        if (contract.Properties.Any(property => property.IsExtensionData)) throw Unsupported(type, "Replace [JsonExtensionData] with a parameter ModuleInput");
         // The serializer ignores the primary constructor of a struct, and thus its default values.
         var constructor = type.GetConstructors() is [var only] ? only : contract.ConstructorAttributeProvider as ConstructorInfo;
         if (constructor is null && !type.IsValueType) throw Unsupported(type, "Give it exactly one public constructor");
@@ -124,6 +125,9 @@ internal sealed class ValueReaders
             reader.Add(Bind(MemberOf(property).Name, annotations, property) with { Set = property.Set });
         }
 
+        var stored = type.GetMembers(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)
+            .Where(member => RestorableMembers.StorageOf(member) is not null && !member.IsDefined(typeof(JsonIgnoreAttribute)));
+        reader.Skipped = [.. stored.Select(member => member.Name).Except(reader.Members.Select(member => member.Name))];
         return reader;
 
         // A constructor with parameters computes the members that it alone can set.

@@ -23,7 +23,7 @@ public sealed class InputBindingTests
     [InlineData(typeof(double), "0.30000000000000004")]
     [InlineData(typeof(double?), "null")]
     [InlineData(typeof(string), "1", "'1'")]
-    [InlineData(typeof(DayOfWeek), "'friday'")]
+    [InlineData(typeof(DayOfWeek), "'FRI_DAY'", "'friday'")]
     [InlineData(typeof(DateTime), "'2025-11-04 03:00:00'", "'2025-11-04T03:00:00'")]
     [InlineData(typeof(DateTime), "'2025-11-04T11:00:00.0000001+08:00'", "'2025-11-04T03:00:00.0000001Z'")]
     [InlineData(typeof(DateTimeOffset), "'2025-11-04T11:00:00+08:00'")]
@@ -47,6 +47,7 @@ public sealed class InputBindingTests
     [InlineData(typeof(double), "null", ".Kw is missing (null). To accept a missing value, declare it as double?")]
     [InlineData(typeof(int), "3.5", ".Kw is 3.5, which does not fit int")]
     [InlineData(typeof(int), "3000000000", "does not fit int")]
+    [InlineData(typeof(DayOfWeek), "77", "does not fit DayOfWeek")]
     [InlineData(typeof(float), "1e39", "does not fit float")]
     [InlineData(typeof(double), "1e999", "does not fit double")]
     [InlineData(typeof(double), "'3,5'", "does not fit double")]
@@ -134,6 +135,16 @@ public sealed class InputBindingTests
     [InlineData(typeof(Names), Grid + ", 'member': 'kw' }", ".Kw.All is no field")]
     public async Task A_property_that_the_pipeline_cannot_supply_is_reported_without_a_record(Type type, string topic, string message) =>
         (await Should.ThrowAsync<ModuleLoadException>(OfAsync(topic, "", [], EchoOf(type)))).Message.ShouldContain(message);
+
+    [Theory]
+    [InlineData("[]")]
+    [InlineData("[null,null]")]
+    [InlineData("[1,2]")]
+    public async Task The_first_list_of_a_window_is_one_row(string first)
+    {
+        var run = await OfAsync("'window': 3, 'fields': ['kw']", "", [$"'kw': {first}", "'kw': [3]"], EchoOf(typeof(double[][])));
+        run.EnsureSuccess().ResultsOf("m").Select(result => result.GetProperty("kw").GetRawText()).ShouldBe([$"[{first}]", $"[{first},[3]]"]);
+    }
 
     private static IModule EchoOf(Type type) => PlainModule.From("m", Activator.CreateInstance(typeof(Echo<>).MakeGenericType(type))!);
 

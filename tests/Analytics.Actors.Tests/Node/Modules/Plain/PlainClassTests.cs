@@ -82,8 +82,8 @@ public sealed class PlainClassTests
         warnings.ShouldBeEmpty();
         (await ResultOfAsync(new { Ratio = double.PositiveInfinity })).ShouldBe(Quoted("{'ratio':null}"));
         await ResultOfAsync(new { Range = (Low: 1, High: 2) });
-        await ResultOfAsync(new { Parts = new Totals[] { new MoreTotals() } });
-        warnings.Select(text => text.Split(' ')[5]).ShouldBe(["result.Ratio", "result.Range", "result.Parts"]);
+        await ResultOfAsync(new { Parts = new Totals[] { new(), new MoreTotals() } });
+        warnings.Select(text => text.Split(' ')[5]).ShouldBe(["result.ratio", "result.range", "result.parts"]);
 
         async Task<string> ResultOfAsync(object value)
         {
@@ -108,6 +108,32 @@ public sealed class PlainClassTests
 
         static async Task<string> FailureOfAsync(IModule module, string state) =>
             (await Should.ThrowAsync<ModuleCallException>(module.CallAsync(Input("{'kw':1}", state), default).AsTask())).Message;
+    }
+
+    [Theory]
+    [InlineData(typeof(Resets), true)]
+    [InlineData(typeof(ResetsLater), true)]
+    [InlineData(typeof(Counter), false)]
+    [InlineData(typeof(Averages), false)]
+    public async Task An_assignment_to_the_state_is_a_warning(Type type, bool isAssigned)
+    {
+        await Logged(Activator.CreateInstance(type)!).CallAsync(Input("{'kw':1}"), default);
+        warnings.Select(text => text.Contains("state is assigned", StringComparison.Ordinal)).ShouldBe(isAssigned ? [true] : []);
+    }
+
+    [Fact]
+    public async Task A_state_keeps_NaN_and_omits_its_computed_properties()
+    {
+        var result = await Logged(new Averages()).CallAsync(Input("{'kw':1}", "{'Seen':['NaN'],'Mean':3,'Offset':2}"), default);
+        ModuleFolder.Text(result.State).ShouldBe(Quoted("{'Seen':['NaN',1],'Offset':2}"));
+        warnings.ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task A_member_that_cannot_receive_its_field_is_a_warning()
+    {
+        await Logged(new InputBindingTests.Sink<History>()).CallAsync(Input("{'offset':1,'seen':[1]}"), default);
+        warnings.ShouldHaveSingleItem().ShouldContain("History.Seen does not receive the field");
     }
 
     [Fact]
@@ -148,6 +174,42 @@ public sealed class PlainClassTests
             await Task.Run(() => state.Count++, cancellation);
             if (input.Kw < 0) throw new InvalidOperationException($"cannot count {raw.Station}", new IOException("negative"));
             return input.Kw == 0 ? null : state;
+        }
+    }
+
+    public sealed class History(double offset)
+    {
+        public List<double> Seen { get; } = [];
+
+        public double Offset => offset;
+
+        public double Mean => Seen.Average();
+    }
+
+    public sealed class Averages
+    {
+        public Reading Call(Reading input, History state)
+        {
+            state.Seen.Add(input.Kw);
+            return new(state.Seen.Max(kw => kw - state.Mean));
+        }
+    }
+
+    public sealed class Resets
+    {
+        public Totals Call(Reading input, Totals state)
+        {
+            if (input.Kw == 0) state = new();
+            return state;
+        }
+    }
+
+    public sealed class ResetsLater
+    {
+        public async Task<Totals> CallAsync(Reading input, Totals state)
+        {
+            if (await Task.FromResult(input.Kw == 0)) state = new();
+            return state;
         }
     }
 
