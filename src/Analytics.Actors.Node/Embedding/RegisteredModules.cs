@@ -3,6 +3,7 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Modules.Services;
 using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Node.Workers.Output;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
@@ -11,8 +12,12 @@ namespace Analytics.Actors.Node.Embedding;
 /// <summary>Finds the modules and batch handlers in an application's container, and honors their lifetimes.</summary>
 internal sealed class RegisteredModules(ApplicationServices application, ILoggerFactory logging) : IAsyncDisposable
 {
+    private const string TransientHint =
+        "each call gets a new instance, because the class is transient and needs a service scope. To choose, register it with AddScoped or AddSingleton";
+
     // Only an instance tells its name, and the root container must not create a scoped one. The scope also owns the transient modules.
     private readonly AsyncServiceScope scope = application.Root.CreateAsyncScope();
+    private readonly AsyncServiceScope trialScope = application.Root.CreateAsyncScope();
     private readonly List<IModule> owned = [];
 
     public List<IModule> Resolve() =>
@@ -27,6 +32,7 @@ internal sealed class RegisteredModules(ApplicationServices application, ILogger
         var disposals = owned.ConvertAll(module => ModuleInstances.DisposeAsync(module).AsTask());
         owned.Clear();
         await Task.WhenAll(disposals).ConfigureAwait(false);
+        await trialScope.DisposeAsync().ConfigureAwait(false);
         await scope.DisposeAsync().ConfigureAwait(false);
     }
 
@@ -62,20 +68,49 @@ internal sealed class RegisteredModules(ApplicationServices application, ILogger
         }
     }
 
-    private IModule WithLifetime(IModule module, ServiceDescriptor? registration, Func<object, IModule> adapt) =>
-        registration is not null && IsPerCall(registration, ModuleInstances.InstanceOf(module)!)
-            ? ScopedModule.Like(module, application.Root, services => adapt(Create(registration, services))) : module;
-
-    private bool IsPerCall(ServiceDescriptor registration, object instance)
+    private IModule WithLifetime(IModule module, ServiceDescriptor? registration, Func<object, IModule> adapt)
     {
-        // A factory can forward to a singleton, which no call may dispose.
-        var isSingleton = registration.Lifetime == ServiceLifetime.Singleton || application.Registrations.Any(service =>
-            service is { Lifetime: ServiceLifetime.Singleton, IsKeyedService: false } && service.ServiceType == instance.GetType()
-            && ReferenceEquals(application.Root.GetService(service.ServiceType), instance));
-        if (isSingleton) return false;
-        // A transient module whose services can be shared need not load its model for each call.
+        if (registration is null || !IsPerCall(registration, ModuleInstances.InstanceOf(module)!, adapt)) return module;
+        return ScopedModule.Like(module, application.Root, services =>
+        {
+            if (registration.Lifetime == ServiceLifetime.Transient) ModuleScope.Current?.Hint(TransientHint);
+            return adapt(Create(registration, services));
+        });
+    }
+
+    // A transient module whose services can be shared keeps one instance, so that it need not load its model for each call.
+    private bool IsPerCall(ServiceDescriptor registration, object instance, Func<object, IModule> adapt)
+    {
+        if (registration.Lifetime == ServiceLifetime.Singleton) return false;
         var parameters = instance.GetType().GetConstructors().SelectMany(constructor => constructor.GetParameters());
-        return registration.Lifetime == ServiceLifetime.Scoped || parameters.Any(application.NeedsScope);
+        var needsScope = registration.Lifetime == ServiceLifetime.Scoped
+            || parameters.Any(parameter => parameter.ParameterType == typeof(IServiceProvider) || application.NeedsScope(parameter));
+        if (registration.ImplementationFactory is not { } factory) return needsScope;
+
+        // Only a second call shows what a factory resolves, and whether it returns a shared object, which no call may dispose.
+        var watched = new WatchedServices(application, trialScope.ServiceProvider);
+        var second = factory(watched);
+        if (ReferenceEquals(second, instance)) return false;
+        owned.Add(adapt(second));
+        return needsScope || watched.NeedsScope;
+    }
+
+    private sealed class WatchedServices(ApplicationServices application, IServiceProvider services) : IKeyedServiceProvider
+    {
+        public bool NeedsScope { get; private set; }
+
+        public object? GetService(Type serviceType) => For(serviceType, null).GetService(serviceType);
+
+        public object? GetKeyedService(Type serviceType, object? serviceKey) => For(serviceType, serviceKey).GetKeyedService(serviceType, serviceKey);
+
+        public object GetRequiredKeyedService(Type serviceType, object? serviceKey) =>
+            For(serviceType, serviceKey).GetRequiredKeyedService(serviceType, serviceKey);
+
+        private IServiceProvider For(Type type, object? key)
+        {
+            NeedsScope |= application.NeedsScope(type, key);
+            return services;
+        }
     }
 }
 

@@ -21,22 +21,23 @@ internal sealed record ApplicationServices(IServiceProvider Root, IReadOnlyList<
         .Any(type => DefinitionOf(type) == typeof(IConfigureOptions<>) && type.GenericTypeArguments.FirstOrDefault()?.FullName == options.FullName);
 
     /// <summary>True if the container has a service for the parameter. It never gets a type of loaded code, which it would keep in memory.</summary>
-    public bool Supplies(ParameterInfo parameter) => !parameter.ParameterType.IsCollectible && RegistrationsOf(parameter).Any();
+    public bool Supplies(ParameterInfo parameter) => !parameter.ParameterType.IsCollectible && RegistrationsOf(parameter.ParameterType, KeyOf(parameter)).Any();
 
     /// <summary>True if concurrent calls must not share the parameter's service. A transient service can hold a scoped one.</summary>
-    public bool NeedsScope(ParameterInfo parameter) =>
-        parameter.ParameterType != typeof(HttpClient) && Supplies(parameter)
-        && RegistrationsOf(parameter).Any(service => service.Lifetime != ServiceLifetime.Singleton);
+    public bool NeedsScope(ParameterInfo parameter) => NeedsScope(parameter.ParameterType, KeyOf(parameter));
 
-    private IEnumerable<ServiceDescriptor> RegistrationsOf(ParameterInfo parameter)
+    /// <inheritdoc cref="NeedsScope(ParameterInfo)"/>
+    public bool NeedsScope(Type type, object? key) =>
+        type != typeof(HttpClient) && RegistrationsOf(type, key).Any(service => service.Lifetime != ServiceLifetime.Singleton);
+
+    private IEnumerable<ServiceDescriptor> RegistrationsOf(Type requested, object? key)
     {
-        var type = ElementOf(parameter.ParameterType);
-        var key = KeyOf(parameter);
+        var type = ElementOf(requested);
         var all = from service in Registrations
                   where service.ServiceType == type || service.ServiceType == DefinitionOf(type)
                   where Equals(service.ServiceKey, key) || (key is not null && service.ServiceKey == KeyedService.AnyKey)
                   select service;
-        return type == parameter.ParameterType ? all.TakeLast(1) : all;
+        return type == requested ? all.TakeLast(1) : all;
     }
 
     private static Type ElementOf(Type type) => DefinitionOf(type) == typeof(IEnumerable<>) ? type.GenericTypeArguments[0] : type;

@@ -6,15 +6,17 @@ using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Modules.States;
+using Analytics.Actors.Node.Workers.Output;
 
 namespace Analytics.Actors.Node.Modules.Services;
 
-/// <summary>Reads the settings of a C# module into its class, and checks the data annotations. Each setting reaches the class or is rejected.</summary>
-internal static class ModuleSettings
+/// <summary>Reads the settings of a C# module into its class, and checks the data annotations. Each setting reaches the class or is reported.</summary>
+internal sealed class ModuleSettings(JsonSerializerOptions form)
 {
     // Settings are handwritten, so unknown keys and missing required keys are errors.
-    private static readonly JsonSerializerOptions Form = new(JsonSerializerDefaults.Web)
+    private static readonly JsonSerializerOptions WithFields = new(JsonSerializerDefaults.Web)
     {
         IncludeFields = true,
         NumberHandling = JsonNumberHandling.Strict,
@@ -22,8 +24,10 @@ internal static class ModuleSettings
         RespectNullableAnnotations = true,
         RespectRequiredConstructorParameters = true,
         Converters = { new JsonStringEnumConverter(JsonNamingPolicy.CamelCase) },
-        TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { RestorableMembers.AddSetters, SetComputedProperties } },
+        TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { RestorableMembers.AddSetters } },
     };
+
+    private static readonly JsonSerializerOptions WithoutFields = new(WithFields) { IncludeFields = false };
 
     /// <summary>A declared setting that has the name of a code table and no value receives that table.</summary>
     /// <param name="type">Null if the constructor takes no settings.</param>
@@ -40,7 +44,30 @@ internal static class ModuleSettings
             return null;
         }
 
-        var known = Form.GetTypeInfo(type).Properties.Select(property => property.Name).ToList();
+        return new ModuleSettings(FormOf(type)).Bind(given, type, code, unused);
+    }
+
+    // A field can make a class unusable whose properties work, as "limit" beside "Limit" does. The key of a field is then an unknown setting.
+    private static JsonSerializerOptions FormOf(Type type)
+    {
+        WithFields.MakeReadOnly();
+        try
+        {
+            return WithFields.GetTypeInfo(type).Options;
+        }
+        catch (InvalidOperationException)
+        {
+            return WithoutFields;
+        }
+    }
+
+    private object? Bind(JsonObject given, Type type, CSharpCode code, List<string>? unused)
+    {
+        MatchKeys(given, type, "settings");
+        var contract = form.GetTypeInfo(type);
+        if (contract.Kind == JsonTypeInfoKind.Object && contract.Properties.All(property => RestorableMembers.IsComputed(property, contract)))
+            ModuleScope.Current?.Hint($"the constructor gets a new {type.Name} as its settings. If that is a service, an application must register it");
+        var known = contract.Properties.Select(property => property.Name).ToList();
         // A type without properties, such as a dictionary, accepts every key.
         var unknown = given.Select(field => field.Key).Where(name => known.Count > 0 && !known.Contains(name, StringComparer.OrdinalIgnoreCase)).ToList();
         if (unknown is [var first, ..] && unused is null)
@@ -51,7 +78,7 @@ internal static class ModuleSettings
             given[name] = JsonSerializer.SerializeToNode(table);
         try
         {
-            var settings = given.Deserialize(type, Form);
+            var settings = given.Deserialize(type, form);
             Validate(settings, "settings", new HashSet<object>(ReferenceEqualityComparer.Instance));
             return settings;
         }
@@ -61,22 +88,47 @@ internal static class ModuleSettings
         }
     }
 
-    // The serializer would skip the value of such a property. A value that the property already returns loses nothing.
-    private static void SetComputedProperties(JsonTypeInfo type)
+    // A module with its own System.Text.Json has had its attributes ignored, so the name of the member stays valid beside [JsonPropertyName].
+    private void MatchKeys(JsonNode? given, Type type, string path)
     {
-        foreach (var property in type.Properties)
+        if (given is not (JsonObject or JsonArray)) return;
+        var contract = form.GetTypeInfo(Nullable.GetUnderlyingType(type) ?? type);
+        if (contract.ElementType is { } element)
         {
-            var isPopulated = (property.ObjectCreationHandling ?? type.PreferredPropertyObjectCreationHandling) == JsonObjectCreationHandling.Populate;
-            if (isPopulated || property is not { Get: { } get, Set: null, IsExtensionData: false }) continue;
-            property.Set = (owner, value) =>
-            {
-                if (!Equals(get(owner), value)) throw new JsonException($"the property of {type.Type.Name} has no setter. Add one, or remove the setting");
-            };
+            foreach (var inner in given as JsonArray ?? given.AsObject().Select(entry => entry.Value)) MatchKeys(inner, element, $"{path}[]");
+            return;
+        }
+
+        foreach (var (key, value) in (given as JsonObject)?.ToList() ?? [])
+        {
+            var property = contract.Properties.FirstOrDefault(one => key.Equals(one.Name, StringComparison.OrdinalIgnoreCase))
+                ?? contract.Properties.FirstOrDefault(one => key.Equals((one.AttributeProvider as MemberInfo)?.Name, StringComparison.OrdinalIgnoreCase));
+            if (property is null or { IsExtensionData: true }) continue;
+            if (!key.Equals(property.Name, StringComparison.OrdinalIgnoreCase)) Rename(given.AsObject(), key, property.Name);
+            var isSkipped = property is { Get: null, Set: null } || RestorableMembers.IsComputed(property, contract);
+            if (isSkipped) ReportSkipped($"{path}.{key}", value, type);
+            else if (property.CustomConverter is null) MatchKeys(value, property.PropertyType, $"{path}.{key}");
         }
     }
 
+    private static void Rename(JsonObject owner, string key, string name)
+    {
+        if (owner.ContainsKey(name)) return;
+        var value = owner[key];
+        owner.Remove(key);
+        owner.Add(name, value);
+    }
+
+    // A single value may only repeat what the class computes, as in a file that was generated from the class.
+    private static void ReportSkipped(string path, JsonNode? value, Type owner)
+    {
+        var problem = $"{path}: the value has no effect, because the property of {owner.Name} is ignored or has no setter";
+        if (value is JsonObject or JsonArray) throw ModuleLoadException.InSettings(problem);
+        ModuleScope.Current?.Hint(problem);
+    }
+
     // The framework's Validator keeps every type that it has seen, ignores the parameters of records, and skips nested objects.
-    private static void Validate(object? value, string path, HashSet<object> seen)
+    private void Validate(object? value, string path, HashSet<object> seen)
     {
         if (value is null or string or JsonNode || !seen.Add(value)) return;
         if (value is IDictionary entries)
@@ -86,18 +138,20 @@ internal static class ModuleSettings
         else if (value is IEnumerable elements)
         {
             var isUninitialized = value is ValueType && value.Equals(Activator.CreateInstance(value.GetType()));
-            if (isUninitialized) return;
+            // A sequence without a count is computed, and may have no end.
+            var isStored = value is ICollection || value.GetType().GetProperty("Count") is not null;
+            if (isUninitialized || !isStored) return;
             foreach (var (index, element) in elements.Cast<object?>().Index()) Validate(element, $"{path}[{index}]", seen);
         }
-        else if (value.GetType().Namespace?.Split('.')[0] != nameof(System))
+        else if (!TypeNames.IsOfFramework(value.GetType()))
         {
             ValidateObject(value, path, seen);
         }
     }
 
-    private static void ValidateObject(object owner, string path, HashSet<object> seen)
+    private void ValidateObject(object owner, string path, HashSet<object> seen)
     {
-        foreach (var property in Form.GetTypeInfo(owner.GetType()).Properties)
+        foreach (var property in form.GetTypeInfo(owner.GetType()).Properties)
         {
             if (property is not { Get: { } get, AttributeProvider: MemberInfo member }) continue;
             var context = new ValidationContext(owner) { DisplayName = property.Name, MemberName = member.Name };

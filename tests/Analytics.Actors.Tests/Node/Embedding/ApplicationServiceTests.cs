@@ -26,6 +26,7 @@ public sealed class ApplicationServiceTests
         ["scoped"] = services => services.AddScoped<IModule, Raw>(),
         ["transient"] = services => services.AddTransient<IModule, Raw>(),
         ["factory"] = services => services.AddScoped<IModule>(scope => new Raw(scope.GetRequiredService<Unit>())),
+        ["transient factory"] = services => services.AddTransient<IModule>(scope => new Wrapper(new Raw(scope.GetRequiredService<Unit>()))),
         ["plain"] = services => services.AddModule<Fee>("m"),
         ["plain service"] = services => services.AddScoped<Fee>().AddModule<Fee>("m"),
         ["vectorized"] = services => services.AddModule<Fees>("m"),
@@ -47,6 +48,16 @@ public sealed class ApplicationServiceTests
         VectorizedCode.Mismatch(kind == "vectorized", module).ShouldBeNull();
         for (var call = 0; call < 3; call++) await module.CallAsync(JsonInput.Of("""{"kw":1}"""), default);
         used.Distinct().Count(unit => unit.IsDisposed).ShouldBe(3);
+    }
+
+    [Fact]
+    public async Task A_shared_instance_stays_shared_whatever_its_registration_says()
+    {
+        var shared = new Raw(new Unit(used));
+        var services = new ServiceCollection().AddScoped<IModule>(_ => shared).AddSingleton(shared).AddTransient<IModule, Wrapper>();
+        await using var root = services.BuildServiceProvider();
+        await using var registered = new RegisteredModules(new ApplicationServices(root, [.. services]), NullLoggerFactory.Instance);
+        registered.Resolve().Select(module => module.GetType()).ShouldBe([typeof(Raw), typeof(Wrapper)]);
     }
 
     [Fact]
@@ -124,6 +135,13 @@ public sealed class ApplicationServiceTests
         public override string Name => "m";
 
         public override ModuleResult Call(ModuleInput input, CancellationToken cancellation) => unit.Use(ModuleResult.Nothing);
+    }
+
+    public sealed class Wrapper(Raw inner) : SynchronousModule
+    {
+        public override string Name => "m";
+
+        public override ModuleResult Call(ModuleInput input, CancellationToken cancellation) => inner.Call(input, cancellation);
     }
 
     public sealed class Fee(Unit unit, ILogger<Fee> log)

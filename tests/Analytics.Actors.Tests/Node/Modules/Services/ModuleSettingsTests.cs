@@ -23,15 +23,18 @@ public sealed class ModuleSettingsTests
 
     [Theory]
     [InlineData("{'limit':-5}", "settings.limit: The field limit must be between 1 and 1000")]
-    [InlineData("{'steps':[{'kw':1},{'kw':11}]}", "settings.steps[1].kw: ")]
+    [InlineData("{'steps':[{'kw':1},{'power':11}]}", "settings.steps[1].power: ")]
     [InlineData("{'factor':2000}", "settings: the factor exceeds the limit")]
-    [InlineData("{'twice':7}", "settings.twice: the property of Settings has no setter")]
+    [InlineData("{'twice':[7]}", "settings.twice: the value has no effect")]
     public void An_invalid_setting_is_rejected_with_its_path(string settings, string message) =>
         Should.Throw<ModuleLoadException>(() => Create<Configured>(settings)).Message.ShouldStartWith(message);
 
     [Fact]
     public void An_unknown_service_is_named() =>
         Should.Throw<ModuleLoadException>(() => Create<Demanding>("{}")).Message.ShouldContain("\"IDisposable Database\"");
+
+    [Fact]
+    public void A_property_wins_over_a_field_of_its_name() => Create<Tuple<Twins>>("{'limit':3}").Item1.Limit.ShouldBe(3);
 
     private static T Create<T>(string settings) =>
         (T)new ModuleConstructor(typeof(T), new CSharpCode("m", "", "") { Settings = PlainRun.Quoted(settings) }, ModuleServices.None).Bind(null)(null);
@@ -41,7 +44,14 @@ public sealed class ModuleSettingsTests
 
     public sealed record Demanding(IDisposable Database);
 
-    public sealed record Step([Range(0, 10)] int Kw);
+    public sealed record Step([Range(0, 10)][property: System.Text.Json.Serialization.JsonPropertyName("power")] int Kw);
+
+    public sealed class Twins
+    {
+        public int limit;
+
+        public int Limit { get; set; }
+    }
 
     public sealed class Settings : IValidatableObject
     {
@@ -54,7 +64,9 @@ public sealed class ModuleSettingsTests
         [Range(1, 1000)]
         public int Limit { get; private set; } = 10;
 
-        public int Twice => 2 * Limit;
+        public int[] Twice => [Limit, Limit];
+
+        public IEnumerable<int> Endless { get; } = Enumerable.InfiniteSequence(0, 1);
 
         public Step[] Steps { get; init; } = [];
 
