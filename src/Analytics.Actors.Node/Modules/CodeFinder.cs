@@ -146,7 +146,7 @@ internal static partial class CodeFinder
 
     private static string DataFilePath(string name, string codeFile) => Path.GetFullPath(Path.Combine(Path.GetDirectoryName(codeFile)!, name));
 
-    private static bool IsBelow(string path, string folder) => Path.GetRelativePath(folder, path).Split(Path.DirectorySeparatorChar)[0] != "..";
+    public static bool IsBelow(string path, string folder) => Path.GetRelativePath(folder, path).Split(Path.DirectorySeparatorChar)[0] != "..";
 
     [GeneratedRegex(@"^\$\{([A-Za-z_][A-Za-z0-9_]*)\}\z")]
     private static partial Regex VariableForm();

@@ -29,6 +29,7 @@ internal static class ModuleAssembly
     {
         try
         {
+            (AssemblyLoadContext.GetLoadContext(type.Assembly) as ModuleLoadContext)?.Files.Copy?.Refresh(code.Files.Values);
             return Construct(type, code, services, unused);
         }
         catch (Exception problem) when (problem is not ModuleLoadException)
@@ -65,7 +66,7 @@ internal static class ModuleAssembly
         Action<string>? warn = log is null ? null : log.Hint;
         try
         {
-            using var files = new AssemblyFiles(code.File, code.Folder, code.IsDeployed, warn);
+            using var files = new AssemblyFiles(code, warn);
             context = new ModuleLoadContext(files, [SharedLibraries.Core]);
             var assembly = context.LoadMain();
             var shared = new SharedLibraries(files).Select(requiredBy(assembly), warn);

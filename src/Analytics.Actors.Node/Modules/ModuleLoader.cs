@@ -333,7 +333,7 @@ internal sealed class ModuleLoader(
             var first = await creation.WaitAsync(WorkerGroup.StartLimit, time).ConfigureAwait(false);
             BackgroundExceptions.Catch(ModuleAssembly.ContextOf(first.Code), RenewableModule.Reporter(module.Name, onWarning, "in its background work"));
             var type = ModuleInstances.TypeOf(first.Code);
-            if (StaleLibraries.Describe(module.Name, first) is { } stale) onWarning(stale);
+            if (StaleLibraries.Describe(first) is { } stale) first.Log?.Hint(stale);
             var callTimeout = TimeSpan.FromMilliseconds(module.CallTimeoutMs);
             return new RenewableModule(first, () => ModuleVersions.Create(csharp, services, type), callTimeout, onWarning, time);
         }

@@ -14,7 +14,7 @@ internal static class ModuleErrors
     /// <summary>Describes the exception and its inner exceptions.</summary>
     public static string Describe(Exception failure) => failure switch
     {
-        AggregateException { InnerException: { } inner } => Describe(inner),
+        AggregateException { InnerExceptions: [var inner] } => Describe(inner),
         ModuleCallException callError => callError.Message,
         _ => $"{Line(failure)}{CausesOf(failure)}",
     };

@@ -95,7 +95,13 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         {
             var code = modules.Modules.All.GetValueOrDefault(module.Name);
             notes.AddRange(ModuleInstances.LogOf(code)?.Notes ?? []);
-            if (StaleLibraries.Describe(module.Name, code) is { } stale) minor.Add(stale);
+            if (StaleLibraries.Describe(code) is { } stale)
+            {
+                // The note expires, but the problem lasts until a restart.
+                notes.RemoveAll(note => note.Contains(stale, StringComparison.Ordinal));
+                minor.Add($"In module {module.Name}, {stale}.");
+            }
+
             var expectsCode = code is not null || module.Code is not null || module.HandlerOf is not null;
             if (expectsCode && WorkViews.Problem(modules, module) is { } reason && !isStarting)
                 minor.Add($"Module {module.Name} is not running: {reason}");

@@ -8,22 +8,21 @@ internal sealed class AssemblyFiles : IDisposable
 {
     private readonly AssemblyDependencyResolver resolver;
 
-    /// <param name="root">The module folder that contains the assembly. Null stands for the assembly's own folder.</param>
-    /// <param name="isDeployed">True if the files never change, and so need no copy.</param>
     /// <param name="warn">Receives the reason why the assembly has no location.</param>
-    public AssemblyFiles(string assembly, string? root, bool isDeployed, Action<string>? warn)
+    public AssemblyFiles(CSharpCode code, Action<string>? warn)
     {
-        Original = Path.GetFullPath(assembly);
-        root = Path.TrimEndingDirectorySeparator(Path.GetFullPath(root ?? Path.GetDirectoryName(Original)!));
-        // The built-in modules read no files, and must work without a folder for temporary files.
-        var needsCopy = !isDeployed && Path.GetFileName(Original) != SampleModule.AssemblyFile;
-        Copy = needsCopy ? TryCopy(Original, root, warn) : null;
-        CanBeMapped = isDeployed || Copy is not null;
+        Original = Path.GetFullPath(code.File);
+        var root = Path.TrimEndingDirectorySeparator(Path.GetFullPath(code.Folder ?? Path.GetDirectoryName(Original)!));
+        // Deployed files never change. The built-in modules read no files, and must work without a folder for temporary files.
+        var needsCopy = !code.IsDeployed && Path.GetFileName(Original) != SampleModule.AssemblyFile;
+        Copy = needsCopy ? TryCopy(Original, root, code.Files.Values, warn) : null;
+        CanBeMapped = code.IsDeployed || Copy is not null;
         Main = Copy?.PathOf(Original) ?? Original;
         try
         {
             resolver = new AssemblyDependencyResolver(Main);
-            NativeLibraries = new NativeLibraries(CanBeMapped ? CodeFiles.Of(Main, Copy?.PathOf(root) ?? root) : []);
+            All = CodeFiles.Of(Main, Copy?.PathOf(root) ?? root);
+            NativeLibraries = new NativeLibraries(CanBeMapped ? All : []);
         }
         catch
         {
@@ -36,6 +35,9 @@ internal sealed class AssemblyFiles : IDisposable
 
     /// <summary>The path from which the module's assembly is loaded.</summary>
     public string Main { get; }
+
+    /// <summary>See <see cref="CodeFiles.Of"/>.</summary>
+    public IReadOnlyList<string> All { get; }
 
     public FolderCopy? Copy { get; }
 
@@ -65,11 +67,11 @@ internal sealed class AssemblyFiles : IDisposable
 
     public void Dispose() => Copy?.Release();
 
-    private static FolderCopy? TryCopy(string assembly, string root, Action<string>? warn)
+    private static FolderCopy? TryCopy(string assembly, string root, IEnumerable<string> dataFiles, Action<string>? warn)
     {
         try
         {
-            return FolderCopy.Acquire(assembly, root);
+            return FolderCopy.Acquire(assembly, root, dataFiles);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {

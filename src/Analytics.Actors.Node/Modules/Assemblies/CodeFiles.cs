@@ -3,20 +3,24 @@ using System.Text.RegularExpressions;
 
 namespace Analytics.Actors.Node.Modules.Assemblies;
 
-/// <summary>Finds the files of a build output that the runtime maps into memory or reads to load them.</summary>
+/// <summary>Finds and compares the files that belong to a module's assembly.</summary>
 internal static partial class CodeFiles
 {
     public const int ChunkBytes = 64 * 1024;
 
+    /// <summary>Returns all files of a build output. If the assembly is directly in the module folder, it returns only the code.</summary>
     /// <param name="root">The module folder that contains the assembly.</param>
     public static List<string> Of(string assembly, string root)
     {
         var folder = Directory.GetParent(assembly)!;
-        // The subfolders of the module folder itself can hold other projects and virtual environments.
+        // The module folder itself can hold other projects, virtual environments, and even the node's store.
         var isBuildOutput = Path.GetRelativePath(root, folder.FullName) != ".";
         var subfolders = SubfoldersOf(folder).Where(one => isBuildOutput || one.Name == Platforms.Folder || FilesIn(one).Any(IsTranslation));
-        return [.. FilesIn(folder).Concat(subfolders.SelectMany(FilesBelow)).Append(assembly).Distinct().Order(StringComparer.Ordinal)];
+        var files = FilesIn(folder).Concat(subfolders.SelectMany(FilesBelow)).Where(file => isBuildOutput || IsCode(file));
+        return [.. files.Append(assembly).Distinct().Order(StringComparer.Ordinal)];
     }
+
+    public static bool IsCode(string file) => IsNative(file) || ManagedName().IsMatch(file);
 
     public static bool IsNative(string file) => NativeName().IsMatch(file);
 
@@ -46,10 +50,10 @@ internal static partial class CodeFiles
 
     private static IEnumerable<string> FilesBelow(DirectoryInfo folder) => FilesIn(folder).Concat(SubfoldersOf(folder).SelectMany(FilesBelow));
 
+    // A pipe or a socket has no length.
     private static IEnumerable<string> FilesIn(DirectoryInfo folder) =>
         from file in folder.EnumerateFiles("*", new EnumerationOptions())
-        where IsNative(file.Name) || ManagedName().IsMatch(file.Name)
-        where (file.ResolveLinkTarget(returnFinalTarget: true) ?? file).Exists
+        where (file.ResolveLinkTarget(returnFinalTarget: true) ?? file) is FileInfo { Exists: true, Length: > 0 }
         select file.FullName;
 
     [GeneratedRegex(@"\.(so(\.\d+)*|dylib)\z")]

@@ -3,8 +3,8 @@ using Analytics.Actors.Node.Modules.Archives;
 namespace Analytics.Actors.Node.Modules.Assemblies;
 
 /// <summary>
-/// A private copy of a build output, because overwriting a mapped file would crash the process. All other entries of the module folder are links, so
-/// relative paths lead to the files that the module's version covers.
+/// A private copy of a build output, because overwriting a mapped file would crash the process. Data files are copied too, because the length of
+/// a link is not that of its file. The other entries of the module folder are links, so that relative paths work.
 /// </summary>
 /// <remarks>Modules with the same files share one copy, so that their native libraries are loaded once.</remarks>
 internal sealed class FolderCopy
@@ -29,13 +29,14 @@ internal sealed class FolderCopy
     /// <summary>Returns a copy of the current files. The caller must <see cref="Release"/> it.</summary>
     /// <exception cref="IOException">The files cannot be copied.</exception>
     /// <exception cref="ModuleLoadException">A file has changed meanwhile.</exception>
-    public static FolderCopy Acquire(string assembly, string root)
+    public static FolderCopy Acquire(string assembly, string root, IEnumerable<string> dataFiles)
     {
-        var files = CodeFiles.Of(assembly, root);
-        var stamps = files.ConvertAll(StampOf);
+        var files = CodeFiles.Of(assembly, root).Union(dataFiles.Where(file => CodeFinder.IsBelow(file, root))).ToList();
+        var code = files.FindAll(CodeFiles.IsCode);
+        var stamps = code.ConvertAll(StampOf);
         var folders = files.SelectMany(file => FoldersAbove(file, root)).ToHashSet();
         var linked = folders.SelectMany(Directory.EnumerateFileSystemEntries).Except(folders).Except(files).Order(StringComparer.Ordinal).ToList();
-        var key = string.Join('\0', [root, .. linked, .. stamps]);
+        var key = string.Join('\0', [root, .. linked, .. files]);
         lock (Gate)
         {
             // Some tools give all files the same time, so only the content is certain.
@@ -46,7 +47,7 @@ internal sealed class FolderCopy
                 foreach (var one in folders) Directory.CreateDirectory(copy.PathOf(one));
                 foreach (var file in files) File.Copy(file, copy.PathOf(file));
                 linked.ForEach(copy.Link);
-                if (!files.Select(StampOf).SequenceEqual(stamps))
+                if (!code.Select(StampOf).SequenceEqual(stamps))
                     throw new ModuleLoadException($"the folder of {assembly} changed while the module was loading. Try again when the build is complete");
             }
             catch
@@ -61,6 +62,17 @@ internal sealed class FolderCopy
     }
 
     public string PathOf(string original) => Path.GetFullPath(Path.Combine(folder.Path, "modules", Path.GetRelativePath(root, original)));
+
+    /// <summary>Replaces the data files that have changed, for an instance whose version covers their new content.</summary>
+    public void Refresh(IEnumerable<string> dataFiles)
+    {
+        foreach (var file in dataFiles.Where(file => CodeFinder.IsBelow(file, root) && !HasCopyOf(file)))
+        {
+            var staged = Path.Combine(folder.Path, Path.GetRandomFileName());
+            File.Copy(file, staged);
+            File.Move(staged, PathOf(file), overwrite: true);
+        }
+    }
 
     public FolderCopy Share()
     {

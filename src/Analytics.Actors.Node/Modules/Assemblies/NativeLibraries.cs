@@ -21,13 +21,13 @@ internal sealed class NativeLibraries
     public NativeLibraries(IEnumerable<string> codeFiles)
     {
         files = [.. codeFiles.Where(CodeFiles.IsNative)];
-        hashesByName = files.ToLookup(file => Path.GetFileName(file), file => Seen.GetOrAdd(KeyOf(file), _ => CodeFiles.HashOf(file)));
+        hashesByName = files.ToLookup(NameOf, file => Seen.GetOrAdd(KeyOf(file), _ => CodeFiles.HashOf(file)));
     }
 
     /// <summary>Returns the names of the libraries. Code loads them on first use, so the list can grow.</summary>
     public List<string> FindStale()
     {
-        var others = Seen.Where(file => IsOtherVersion(Path.GetFileName(file.Key), file.Value)).Select(file => file.Key).ToList();
+        var others = Seen.Where(file => IsOtherVersion(NameOf(file.Key), file.Value)).Select(file => file.Key).ToList();
         if (others.Count == 0) return [];
         using var process = Process.GetCurrentProcess();
         var loaded = process.Modules.Cast<ProcessModule>().Select(module => KeyOf(module.FileName.Replace(" (deleted)", "", StringComparison.Ordinal)));
@@ -38,7 +38,10 @@ internal sealed class NativeLibraries
         hashesByName.Contains(name) && !hashesByName[name].Contains(hash) && dependencies.GetOrAdd(name, IsDependency);
 
     // A library contains the names of those that it links to or opens.
-    private bool IsDependency(string name) => files.Exists(file => Path.GetFileName(file) != name && MayContain(file, Encoding.UTF8.GetBytes($"{name}\0")));
+    private bool IsDependency(string name) => files.Exists(file => NameOf(file) != name && MayContain(file, Encoding.UTF8.GetBytes(name)));
+
+    // A library is often present as libsolver.so and as libsolver.so.9, and either file satisfies a link to the second name.
+    private static string NameOf(string file) => Path.GetFileName(file).TrimEnd([.. ".0123456789"]);
 
     // The folder for temporary files can be a link, which the system's list of loaded files has resolved.
     private static string KeyOf(string file) => file[Math.Max(0, file.IndexOf(PrivateFolder.Prefix, StringComparison.Ordinal))..];

@@ -3,6 +3,7 @@ using System.Reflection.Metadata;
 using System.Reflection.PortableExecutable;
 using System.Runtime.CompilerServices;
 using System.Runtime.Loader;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 
 namespace Analytics.Actors.Node.Modules.Assemblies;
@@ -19,13 +20,14 @@ internal static class OwnCode
     private static SortedDictionary<string, string> Read(Assembly assembly)
     {
         var found = new SortedDictionary<string, string>(StringComparer.Ordinal);
-        var main = (AssemblyLoadContext.GetLoadContext(assembly) as ModuleLoadContext)?.Files.Main ?? assembly.Location;
+        var loaded = (AssemblyLoadContext.GetLoadContext(assembly) as ModuleLoadContext)?.Files;
+        var main = loaded?.Main ?? assembly.Location;
         // An application that is published as a single file has no location.
         if (!File.Exists(main) || Path.GetFileName(main) == SampleModule.AssemblyFile) return found;
         var folder = Path.GetDirectoryName(main)!;
-        var files = CodeFiles.Of(main, folder).Where(file => Path.GetDirectoryName(file) == folder).ToDictionary(file => Path.GetFileName(file));
-        var manifests = files.Values.Where(file => file.EndsWith(".deps.json", StringComparison.Ordinal)).ToList();
-        foreach (var packaged in manifests.SelectMany(PackageFilesIn)) files.Remove(packaged);
+        var all = loaded?.All ?? CodeFiles.Of(main, folder);
+        var packaged = all.Where(file => file.EndsWith(".deps.json", StringComparison.Ordinal)).SelectMany(PackageFilesIn).ToHashSet();
+        var files = all.Where(file => !packaged.Contains(Path.GetFileName(file))).ToDictionary(file => Path.GetRelativePath(folder, file));
         foreach (var (name, file) in files.Where(file => CodeFiles.IsNative(file.Key))) found[name] = CodeFiles.HashOf(file);
 
         var pending = new Stack<string>(assembly.GetReferencedAssemblies().Select(reference => reference.Name!));
@@ -49,12 +51,26 @@ internal static class OwnCode
 
     private static IEnumerable<string> FilesIn(string manifest, Predicate<string> isLibraryType)
     {
-        var root = JsonNode.Parse(File.ReadAllText(manifest));
+        var root = Parse(manifest);
         return from target in EntriesOf(root?["targets"])
                from library in EntriesOf(target.Value)
                where isLibraryType($"{root!["libraries"]?[library.Key]?["type"]}")
-               from file in EntriesOf(library.Value?["runtime"]).Concat(EntriesOf(library.Value?["native"]))
+               from section in (string[])["runtime", "native", "runtimeTargets"]
+               from file in EntriesOf(library.Value?[section])
                select Path.GetFileName(file.Key);
+    }
+
+    private static JsonObject? Parse(string manifest)
+    {
+        try
+        {
+            return JsonNode.Parse(File.ReadAllText(manifest)) as JsonObject;
+        }
+        catch (JsonException)
+        {
+            // The runtime has accepted the module's own manifest, so this one belongs to another assembly.
+            return null;
+        }
     }
 
     private static JsonObject EntriesOf(JsonNode? node) => node as JsonObject ?? [];

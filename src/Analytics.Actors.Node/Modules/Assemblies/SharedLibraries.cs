@@ -97,5 +97,6 @@ internal sealed class SharedLibraries(AssemblyFiles files)
     private string Describe(IEnumerable<string> libraries) => string.Join(" and ",
         from name in libraries.Order(StringComparer.Ordinal)
         group name by $"{FindInNode(name)!.GetName().Version!.ToString(3)} in the node, {OwnVersionOf(name)!.ToString(3)} in the module" into alike
-        select $"{string.Join(", ", alike)} ({alike.Key})");
+        let names = alike.Select(name => IsExtension(name) ? $"{Extensions}*" : name).Distinct()
+        select $"{string.Join(", ", names)} ({alike.Key})");
 }

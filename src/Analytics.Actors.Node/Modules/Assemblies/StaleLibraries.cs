@@ -11,8 +11,8 @@ internal static class StaleLibraries
             ? context.Files.NativeLibraries.FindStale() : [];
 
     /// <summary>Returns null if the module runs with its own libraries.</summary>
-    public static string? Describe(string name, IModule? module) => Of(module) is [_, ..] libraries
-        ? $"Module {name} runs with another version of the native library {string.Join(", ", libraries)}, which the process has loaded before. "
-            + "Restart the node. All modules must bring the same version of that library."
+    public static string? Describe(IModule? module) => Of(module) is [_, ..] libraries
+        ? $"the code runs with another version of the native library {string.Join(", ", libraries)}, which the process has loaded before. "
+            + "Restart the node. All modules must bring the same version of that library"
         : null;
 }

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Runtime.InteropServices;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Tests.Core.Modules;
 using Analytics.Actors.Tests.Node.Hosting.Deployments;
 using Analytics.Actors.Tests.Node.Workers;
@@ -26,6 +27,7 @@ public sealed class ModuleFileTests
             folder.Write(Assembly, "a build in progress");
             var result = (await folder.CallAsync()).Element()!.Value;
             result.GetProperty("factor").GetString().ShouldBe("17");
+            result.GetProperty("length").GetInt32().ShouldBe(2);
             location = result.GetProperty("location").GetString()!;
             (await folder.Loader.ReloadAsync("m")).ShouldNotBeNull();
             File.Exists(location).ShouldBeTrue();
@@ -98,6 +100,20 @@ public sealed class ModuleFileTests
         run.Error.ShouldContain("Impatient.Call(");
     }
 
+    [Fact]
+    public async Task Offline_commands_learn_from_the_signature_whether_a_class_keeps_state()
+    {
+        await using var folder = new ModuleFolder();
+        var counter = Install<Solver>(folder.Root);
+        var echo = $"csharp:{Assembly}#{typeof(Plain.InputBindingTests.Overwriter).FullName}";
+        foreach (var code in (string[])[counter, echo])
+        {
+            await using var modules = LocalModules.Load(ModuleFolder.Pipeline(code: code), new CodeOptions { Folders = [folder.Root] }, TextWriter.Null);
+            var (stateful, stateless) = await modules.FindStateUseAsync(default);
+            (stateful.Contains("m"), stateless.Contains("m")).ShouldBe((code == counter, code == echo));
+        }
+    }
+
     private static string Install<T>(string root)
     {
         Directory.CreateDirectory(Path.Combine(root, "Own/bin"));
@@ -110,10 +126,11 @@ public sealed class ModuleFileTests
         const string Compiler = "/usr/bin/gcc";
         if (!File.Exists(Compiler)) throw new MissingPackageException("gcc libc6-dev");
         await File.WriteAllTextAsync(Path.Combine(folder, "library.c"), code);
-        string[] arguments = ["-shared", "-fPIC", "library.c", $"-Wl,-soname,{library}", "-o", library, .. options];
+        string[] arguments = ["-shared", "-fPIC", "library.c", $"-Wl,-soname,{library}.1", "-o", library, .. options];
         using var compiler = Process.Start(new ProcessStartInfo(Compiler, arguments) { WorkingDirectory = folder })!;
         await compiler.WaitForExitAsync();
         compiler.ExitCode.ShouldBe(0);
+        File.Copy(Path.Combine(folder, library), Path.Combine(folder, $"{library}.1"), overwrite: true);
     }
 
     public sealed class Reader
@@ -121,7 +138,8 @@ public sealed class ModuleFileTests
         public object Call(ModuleInput input)
         {
             var location = typeof(Reader).Assembly.Location;
-            return new { location, Factor = File.ReadAllText(Path.Combine(Path.GetDirectoryName(location)!, "../factor.txt")) };
+            var file = new FileInfo(Path.Combine(Path.GetDirectoryName(location)!, "../factor.txt"));
+            return new { location, Factor = File.ReadAllText(file.FullName), file.Length };
         }
     }
 
@@ -132,7 +150,10 @@ public sealed class ModuleFileTests
 
     public sealed class Solver
     {
-        public PlainCounter.Result Call(PlainCounter.Input input, PlainCounter.State state) => new(++state.N, $"{solve()}");
+        public PlainCounter.Result Call(PlainCounter.Input input, PlainCounter.State state) => new(++state.N, inner() > 0 ? $"{solve()}" : "");
+
+        [DllImport("inner")]
+        private static extern int inner();
 
         [DllImport("outer")]
         private static extern int solve();
