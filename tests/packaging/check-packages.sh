@@ -74,7 +74,7 @@ has_documentation() {
 use_mvc_in_module() {
   local folder=cluster-config/modules/TopPower
   sed -i 's|</Project>|<ItemGroup><FrameworkReference Include="Microsoft.AspNetCore.App" /></ItemGroup></Project>|' "$folder/TopPower.csproj" \
-    && sed -i 's|"peakKw", peak|"status", new Microsoft.AspNetCore.Mvc.OkResult().StatusCode|' "$folder/TopPower.cs" \
+    && sed -i 's|PeakKw|Status|; s|known.Max()|new Microsoft.AspNetCore.Mvc.OkResult().StatusCode|' "$folder/TopPower.cs" \
     && dotnet build "$folder" --nologo -v quiet
 }
 
