@@ -1,11 +1,12 @@
 using System.Collections;
 using System.Reflection;
+using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
 namespace Analytics.Actors.Core.Modules.States;
 
-/// <summary>Makes <see cref="System.Text.Json.JsonSerializer"/> read the members that it would write but skip when reading.</summary>
+/// <summary>Makes <see cref="JsonSerializer"/> read the members that it would write but skip when reading.</summary>
 internal static class RestorableMembers
 {
     public const BindingFlags Declared = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
@@ -22,6 +23,18 @@ internal static class RestorableMembers
             property.Set ??= SetterOf(property.AttributeProvider as PropertyInfo, storage);
             if (property.Set is { } set && storage is not null && MayHaveComparer(property.PropertyType))
                 property.Set = (owner, value) => set(owner, WithComparerOf(storage.GetValue(owner), value));
+        }
+    }
+
+    /// <summary>The contract modifier for states, which an earlier version of the code may have stored.</summary>
+    public static void AddStateSetters(JsonTypeInfo type)
+    {
+        AddSetters(type);
+        foreach (var property in type.Properties)
+        {
+            if (IsSetByConstructor(property, type.Type)) property.Set = null;
+            // A state that was stored without its fields must stay readable.
+            if (property.AttributeProvider is FieldInfo) property.IsRequired = false;
         }
     }
 
@@ -49,6 +62,15 @@ internal static class RestorableMembers
         return isStandard ? null : comparer;
     }
 
+    // A stored value would replace a constant that the code has changed, or a value that the constructor derives.
+    // A struct needs its stored values, because the serializer does not run its constructor.
+    private static bool IsSetByConstructor(JsonPropertyInfo property, Type owner)
+    {
+        var isReadOnly = property.AttributeProvider is PropertyInfo { CanWrite: false } or FieldInfo { IsInitOnly: true };
+        var isSingleValue = property.PropertyType.IsValueType || property.PropertyType == typeof(string);
+        return owner.IsClass && isReadOnly && isSingleValue;
+    }
+
     private static Action<object, object?>? SetterOf(PropertyInfo? property, FieldInfo? storage)
     {
         if (property?.SetMethod is { } setter) return (owner, value) => setter.Invoke(owner, BindingFlags.DoNotWrapExceptions, null, [value], null);
@@ -71,6 +93,16 @@ internal static class RestorableMembers
     {
         if (read is null || CustomComparerOf(initial) is not { } comparer) return read;
         var copy = initial!.GetType().GetConstructor([read.GetType(), comparer.GetType()]);
-        return copy?.Invoke(BindingFlags.DoNotWrapExceptions, null, [read, comparer], null) ?? read;
+        try
+        {
+            return copy?.Invoke(BindingFlags.DoNotWrapExceptions, null, [read, comparer], null) ?? read;
+        }
+        catch (ArgumentException duplicate)
+        {
+            throw new EqualKeysException(duplicate);
+        }
     }
 }
+
+/// <summary>A dictionary has two keys that the comparer of its member considers equal.</summary>
+internal sealed class EqualKeysException(Exception cause) : JsonException("has two keys that its comparer considers equal. Merge these entries", cause);

@@ -1,4 +1,5 @@
 using System.Collections;
+using System.Collections.Immutable;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
@@ -23,17 +24,24 @@ internal sealed record StateLoss(string Path, string Problem)
 /// Compares a state with the copy that the next call would receive, field by field. A check of the type alone could not tell whether a private field
 /// belongs to a stored property, or whether a member holds a derived class.
 /// </summary>
-internal sealed class StateComparison(bool findsDuplicates)
+/// <param name="findsHarmless">False to look only for the losses that are certain.</param>
+internal sealed class StateComparison(bool findsHarmless)
 {
     // The serializer's default limit is 64, so anything deeper is not from JSON.
     private const int DepthMax = 200;
 
     private static readonly StateLoss NotRestored = new("",
-        "is not restored for the next call. Keep the value in a public property or field of a simple type, a list, a dictionary or your own class. "
-        + "If the value need not survive, add [JsonIgnore]");
+        "is not restored for the next call. Keep the value in a public, settable property or field of a simple type, a list, a dictionary or "
+        + "your own class. If the value need not survive, add [JsonIgnore]");
 
     private static readonly StateLoss Duplicated = new("",
         "is the same object as another member, but the next call receives two objects. Store its key or a copy") { MayBeHarmless = true };
+
+    private static readonly StateLoss Detached = new("",
+        "is a read-only collection or a query, but the next call receives a copy of its elements. Compute it with \"=>\", or store a plain collection")
+    {
+        MayBeHarmless = true,
+    };
 
     private static readonly ConditionalWeakTable<Type, FieldInfo[]> Fields = [];
 
@@ -43,8 +51,8 @@ internal sealed class StateComparison(bool findsDuplicates)
 
     public static StateLoss? FindLoss(object state, object? restored)
     {
-        var loss = new StateComparison(findsDuplicates: true).Compare(state, restored);
-        return loss is { MayBeHarmless: true } ? new StateComparison(findsDuplicates: false).Compare(state, restored) ?? loss : loss;
+        var loss = new StateComparison(findsHarmless: true).Compare(state, restored);
+        return loss is { MayBeHarmless: true } ? new StateComparison(findsHarmless: false).Compare(state, restored) ?? loss : loss;
     }
 
     private StateLoss? Compare(object? value, object? restored)
@@ -57,7 +65,7 @@ internal sealed class StateComparison(bool findsDuplicates)
         {
             // A constructor can link an object to its owner.
             if (ReferenceEquals(copies[value], restored)) return null;
-            if (findsDuplicates && IsMutable(value)) return Duplicated;
+            if (findsHarmless && IsMutable(value)) return Duplicated;
         }
 
         depth++;
@@ -69,12 +77,18 @@ internal sealed class StateComparison(bool findsDuplicates)
     // Returns null if the parts of the objects must be compared.
     private static bool? AreEqualValues(object value, object restored) => (value, restored) switch
     {
-        (double[] numbers, double[] others) => numbers.AsSpan().SequenceEqual(others),
-        (List<double> numbers, List<double> others) => CollectionsMarshal.AsSpan(numbers).SequenceEqual(CollectionsMarshal.AsSpan(others)),
         (IConvertible or DateTimeOffset or Half or Uri, _) => value.Equals(restored),
         (JsonElement element, JsonElement other) => JsonElement.DeepEquals(element, other),
         (JsonNode or JsonDocument, JsonNode or JsonDocument) => true,
         (Delegate, Delegate) => true,
+        _ => null,
+    };
+
+    // Most large states are lists of numbers, which need no boxing. Returns null for any other collection.
+    private static bool? AreEqualNumbers(IEnumerable elements, IEnumerable restored) => (elements, restored) switch
+    {
+        (double[] numbers, double[] others) => numbers.AsSpan().SequenceEqual(others),
+        (List<double> numbers, List<double> others) => CollectionsMarshal.AsSpan(numbers).SequenceEqual(CollectionsMarshal.AsSpan(others)),
         _ => null,
     };
 
@@ -85,9 +99,9 @@ internal sealed class StateComparison(bool findsDuplicates)
     private StateLoss? CompareFields(object value, object restored)
     {
         var fields = Fields.GetValue(value.GetType(), FieldsOf);
-        // A member that is declared as an interface may come back as another collection.
         var hasOnlyElements = fields.Length == 0 && value is IEnumerable && restored is IEnumerable;
-        if (!hasOnlyElements && TypeChange(value, restored) is { } change) return change;
+        if (hasOnlyElements) return CollectionChange(value, restored);
+        if (TypeChange(value, restored) is { } change) return change;
         foreach (var field in fields)
         {
             if (Compare(field.GetValue(value), field.GetValue(restored)) is not { } loss) continue;
@@ -98,9 +112,21 @@ internal sealed class StateComparison(bool findsDuplicates)
         return null;
     }
 
+    // A member that is declared as an interface comes back as the serializer's collection for that interface. A set then accepts duplicates, and
+    // a view no longer follows its source.
+    private StateLoss? CollectionChange(object collection, object restored)
+    {
+        var type = collection.GetType();
+        var staysList = restored is IList && IsPlainList(type);
+        if (type == restored.GetType() || staysList) return null;
+        if (IsMutable(collection)) return TypeChange(collection, restored);
+        return findsHarmless ? Detached : null;
+    }
+
     private StateLoss? CompareElements(IEnumerable? elements, IEnumerable? restored)
     {
         if (elements is null || restored is null) return null;
+        if (AreEqualNumbers(elements, restored) is { } areEqual) return areEqual ? null : NotRestored;
         if (RestorableMembers.CustomComparerOf(elements)?.GetType() != RestorableMembers.CustomComparerOf(restored)?.GetType())
             return new StateLoss("", "loses its comparer. Set the comparer in the initializer of a property, or normalize the keys");
         List<object?> before = [.. elements], after = [.. restored];
@@ -134,6 +160,13 @@ internal sealed class StateComparison(bool findsDuplicates)
 
     private static bool IsMemory(Type type) =>
         type.IsGenericType && type.GetGenericTypeDefinition() is var definition && (definition == typeof(Memory<>) || definition == typeof(ReadOnlyMemory<>));
+
+    private static bool IsPlainList(Type type)
+    {
+        var isList = type.IsGenericType && type.GetGenericTypeDefinition() == typeof(List<>);
+        var isCollectionExpression = type.Name.StartsWith("<>z__", StringComparison.Ordinal);
+        return type.IsArray || isList || isCollectionExpression || type.Namespace == typeof(ImmutableArray).Namespace;
+    }
 
     private static bool IsMutable(object value)
     {

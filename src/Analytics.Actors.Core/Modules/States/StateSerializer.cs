@@ -21,7 +21,7 @@ internal static class StateSerializer
         {
             IncludeFields = true,
             NumberHandling = given.NumberHandling | JsonNumberHandling.AllowNamedFloatingPointLiterals,
-            TypeInfoResolver = Resolvers.GetValue(resolver, plain => plain.WithAddedModifier(RestorableMembers.AddSetters)),
+            TypeInfoResolver = Resolvers.GetValue(resolver, plain => plain.WithAddedModifier(RestorableMembers.AddStateSetters)),
         };
     });
 
@@ -34,6 +34,10 @@ internal static class StateSerializer
         try
         {
             return StateComparison.FindLoss(state, read());
+        }
+        catch (EqualKeysException equalKeys)
+        {
+            return new StateLoss($"{equalKeys.Path?.TrimStart('$')}", equalKeys.Message);
         }
         catch (Exception failure)
         {

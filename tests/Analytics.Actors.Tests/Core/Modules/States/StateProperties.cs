@@ -66,6 +66,42 @@ public sealed class StateProperties
     }
 
     [Fact]
+    public void A_collection_that_would_behave_differently_in_the_next_call_is_reported()
+    {
+        List<double> all = [1];
+        LossOf<ICollection<string>>(new HashSet<string>()).ShouldStartWith("state.Value is of type HashSet<string>, but the next call receives List<string>");
+        LossOf<IDictionary<int, int>>(new SortedDictionary<int, int>()).ShouldStartWith("state.Value is of type SortedDictionary<int, int>");
+        LossOf<IReadOnlyList<double>>(all.AsReadOnly()).ShouldStartWith("state.Value is a read-only collection or a query");
+        LossOf(all.Where(kw => kw > 0)).ShouldStartWith("state.Value is a read-only collection or a query");
+        LossOf<List<double>[]>([all, all]).ShouldStartWith("state.Value[] is the same object");
+        LossOf(new SummedList { Total = 10 }).ShouldStartWith("state.Value.Total is not restored");
+        foreach (var list in new IReadOnlyList<double>[] { all, all.ToArray(), all.ToImmutableArray(), [1], [1, 2], [.. all] }) LossOf(list).ShouldBeNull();
+
+        static string? LossOf<T>(T value) => RoundTrip(new Field<T> { Value = value }).Loss;
+    }
+
+    [Fact]
+    public void A_read_only_value_comes_from_the_constructor_and_a_difference_is_reported()
+    {
+        var (restored, loss) = RoundTrip(new Statistics(0, 0) with { Sum = 20, Count = 2 });
+        ((Statistics)restored!).Mean.ShouldBe(10);
+        loss.ShouldStartWith("state.Mean is not restored");
+        Stored<Statistics>("""{"Sum":1,"Count":1,"Alpha":0.9}""").Alpha.ShouldBe(0.3);
+        RoundTrip(new Field<Energy> { Value = new(5) }).Loss.ShouldBeNull();
+    }
+
+    [Fact]
+    public void A_state_that_was_stored_without_its_fields_or_its_comparer_stays_readable()
+    {
+        Stored<WithRequiredField>("""{"Count":2}""").Count.ShouldBe(2);
+        var state = Stored<InDictionary<int>>("""{"Items":{}}""");
+        state.Items.Comparer.ShouldBe(StringComparer.OrdinalIgnoreCase);
+        var tags = Stored<Tags>("""{"Counts":{"ab":1,"AB":2}}""");
+        tags.Counts.Values.ShouldBe([1, 2]);
+        RoundTrip(tags).Loss.ShouldStartWith("state.Counts has two keys that its comparer considers equal");
+    }
+
+    [Fact]
     public void A_field_that_cannot_be_stored_keeps_the_properties_working()
     {
         var (restored, loss) = RoundTrip(new WithMatrix { Count = 2, Cache = new double[1, 1] });
@@ -93,6 +129,8 @@ public sealed class StateProperties
         state.Items.Select(item => item?.Value).ShouldBe([null, 7]);
         ModuleResult.Nothing.WithSerializedState(state, options).State.ToArray().ShouldBe(stored);
     }
+
+    private static T Stored<T>(string json) where T : class => JsonInput.Of("{}", Encoding.UTF8.GetBytes(json)).DeserializeState<T>()!;
 
     private static object Wrap(object inner, Type kind)
     {
@@ -126,6 +164,35 @@ public sealed class StateProperties
 
         [JsonIgnore]
         public int Ignored { get; set; }
+    }
+
+    private sealed class SummedList : List<double>
+    {
+        public double Total { get; set; }
+    }
+
+    private sealed record Statistics(double Sum, int Count)
+    {
+        public readonly double Alpha = 0.3;
+
+        public double Mean { get; } = Count == 0 ? 0 : Sum / Count;
+    }
+
+    private readonly struct Energy(double kwh)
+    {
+        public double Kwh { get; } = kwh;
+    }
+
+    private sealed class WithRequiredField
+    {
+        public required double Sum = 0;
+
+        public int Count { get; set; }
+    }
+
+    private sealed class Tags
+    {
+        public Dictionary<string, int> Counts { get; set; } = new(StringComparer.OrdinalIgnoreCase);
     }
 
     private class Base;
