@@ -31,7 +31,8 @@ public sealed class PipelineRun
     private readonly List<CallFailure> failures = [];
     private readonly List<JsonElement> deadLetters = [];
     private readonly PipelineConfiguration pipeline;
-    private string? undeclared;
+    private readonly HashSet<string> withoutCode = [];
+    private string? misuse;
     private bool isStrict;
 
     private PipelineRun(PipelineConfiguration pipeline) => this.pipeline = pipeline;
@@ -76,6 +77,7 @@ public sealed class PipelineRun
             all[module.Name] = ModuleVersions.WithVersion(module, loaded.CreateLog(module.Name));
         }
 
+        run.withoutCode.UnionWith(pipeline.Modules.Values.Where(module => module.Enabled).Select(module => module.Name).Except(all.Keys));
         ModuleDeclaration.Announce(all, pipeline);
         run.Process(all, records);
         return run;
@@ -83,12 +85,12 @@ public sealed class PipelineRun
 
     /// <summary>
     /// Returns this run if it has no failed call and no dead letter, and if the pipeline declares the given modules. From then on, a query for a module
-    /// that the pipeline does not declare throws <see cref="ArgumentException"/>.
+    /// that is not declared or has no code throws <see cref="ArgumentException"/>.
     /// </summary>
     /// <exception cref="InvalidOperationException">Describes the first failure, and has the module's exception as its inner exception.</exception>
     public PipelineRun EnsureSuccess()
     {
-        if (undeclared is not null) throw new InvalidOperationException(undeclared);
+        if (misuse is not null) throw new InvalidOperationException(misuse);
         if (failures is [var failure, ..]) throw new InvalidOperationException(failure.ToString(), failure.Exception);
         if (deadLetters is [var deadLetter, ..]) throw new InvalidOperationException($"The run has a dead letter: {deadLetter}");
         isStrict = true;
@@ -130,17 +132,23 @@ public sealed class PipelineRun
     private List<T> Select<T>(IEnumerable<(string Module, T Value)> entries, string module)
     {
         CheckName(module);
-        return [.. entries.Where(entry => entry.Module == module).Select(entry => entry.Value)];
+        var found = entries.Where(entry => entry.Module == module).Select(entry => entry.Value).ToList();
+        // The records can supply the outcomes of a module without code.
+        if (found.Count == 0 && withoutCode.Contains(module)) ReportMisuse(module, $"Module {module} has no code in this run. Pass it to OfAsync");
+        return found;
     }
 
-    // A misspelled name gives an empty list, with which a test can pass. Tests that exist may rely on that, so it is an error only on request.
     private void CheckName(string module)
     {
         var names = pipeline.Modules.Keys.Concat(pipeline.Handlers.Select(handler => handler.Name)).ToList();
-        if (names.Contains(module)) return;
-        var problem = $"The pipeline does not declare \"{module}\"{NearestName.Suggest(module, names)}";
+        if (!names.Contains(module)) ReportMisuse(module, $"The pipeline does not declare \"{module}\"{NearestName.Suggest(module, names)}");
+    }
+
+    // A misspelled or forgotten module gives an empty list, with which a test can pass. Existing tests may rely on that, so it is an error only on request.
+    private void ReportMisuse(string module, string problem)
+    {
         if (isStrict) throw new ArgumentException(problem, nameof(module));
-        undeclared ??= problem;
+        misuse ??= problem;
         Console.Error.WriteLine($"Warning: {problem}");
     }
 

@@ -12,25 +12,29 @@ namespace Analytics.Actors.Node.Modules.Plain;
 internal sealed class PlainState
 {
     // The format is that of WithSerializedState, so a module keeps its states when it becomes a plain class.
-    private static readonly JsonSerializerOptions Lenient = new(StateSerializer.Extend(null))
+    private static readonly JsonSerializerOptions ExactCase = new(StateSerializer.Extend(null))
     {
-        PropertyNameCaseInsensitive = true,
         TypeInfoResolver = StateSerializer.Extend(null).TypeInfoResolver!.WithAddedModifier(SkipComputedProperties),
     };
 
-    private static readonly JsonSerializerOptions Strict = new(Lenient) { UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow };
+    private static readonly JsonSerializerOptions AnyCase = new(ExactCase) { PropertyNameCaseInsensitive = true };
     private static readonly byte[] Empty = "{}"u8.ToArray();
+
+    private readonly JsonSerializerOptions lenient;
+    private readonly JsonSerializerOptions strict;
 
     /// <param name="canBeReplaced">True if the module can also return another object.</param>
     /// <exception cref="ModuleLoadException">The type cannot keep a state.</exception>
     public PlainState(Type type, bool canBeReplaced)
     {
         Type = type;
+        lenient = FormOf(type);
+        strict = new JsonSerializerOptions(lenient) { UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow };
         if (!canBeReplaced && (type.IsValueType || IsImmutable(type, [])))
             throw new ModuleLoadException($"the method cannot change a state of type {TypeNames.Of(type)} in place. Use a class with settable members");
         try
         {
-            Write(JsonSerializer.Deserialize(Empty, type, Strict));
+            Write(JsonSerializer.Deserialize(Empty, type, strict));
         }
         catch (Exception wrong) when (wrong is JsonException || StateSerializer.IsUnsupportedType(wrong))
         {
@@ -51,7 +55,7 @@ internal sealed class PlainState
         var json = input.State.IsEmpty ? Empty : input.State.Span;
         try
         {
-            return JsonSerializer.Deserialize(json, Type, Strict)!;
+            return JsonSerializer.Deserialize(json, Type, strict)!;
         }
         catch (JsonException unmapped)
         {
@@ -70,17 +74,31 @@ internal sealed class PlainState
         byte[] json;
         try
         {
-            json = JsonSerializer.SerializeToUtf8Bytes(state, Type, Lenient);
+            json = JsonSerializer.SerializeToUtf8Bytes(state, Type, lenient);
         }
         catch (Exception wrong) when (wrong is JsonException || StateSerializer.IsUnsupportedType(wrong))
         {
             throw new ModuleCallException($"the state cannot be stored. Change the member's type, or add [JsonIgnore]. {Sentence(wrong)}");
         }
 
-        var loss = StateSerializer.FindLoss(state, () => JsonSerializer.Deserialize(json, Type, Lenient));
+        var loss = StateSerializer.FindLoss(state, () => JsonSerializer.Deserialize(json, Type, lenient));
         if (loss is { MayBeHarmless: false }) throw new ModuleCallException($"the {loss}");
         if (loss is not null) ModuleScope.Current?.Lost($"state{loss.Path}", loss.Problem);
         return json;
+    }
+
+    // A class with a stored field "values" and a property "Values" needs the exact names.
+    private static JsonSerializerOptions FormOf(Type type)
+    {
+        AnyCase.MakeReadOnly();
+        try
+        {
+            return AnyCase.GetTypeInfo(type).Options;
+        }
+        catch (InvalidOperationException)
+        {
+            return ExactCase;
+        }
     }
 
     // A mean of no values would throw.
@@ -104,7 +122,7 @@ internal sealed class PlainState
     {
         try
         {
-            return JsonSerializer.Deserialize(json, Type, Lenient)!;
+            return JsonSerializer.Deserialize(json, Type, lenient)!;
         }
         catch (JsonException wrong)
         {

@@ -7,6 +7,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Modules.States;
 using Analytics.Actors.Node.Workers.Output;
 
 namespace Analytics.Actors.Node.Modules.Plain;
@@ -32,9 +33,9 @@ internal static class ResultSerializer
             new NumberWriter<double>((json, number) => json.WriteNumberValue(number)),
             new NumberWriter<float>((json, number) => json.WriteNumberValue(number)),
             new MatrixWriter(),
-            new JsonStringEnumConverter(JsonNamingPolicy.CamelCase),
+            new EnumNames(JsonNamingPolicy.CamelCase),
         },
-        TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { WatchForLosses } },
+        TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { WatchObject, WatchCollection } },
     };
 
     public static byte[] Serialize(object value)
@@ -43,7 +44,8 @@ internal static class ResultSerializer
         var output = idle ?? new Output();
         idle = null;
         running = output;
-        JsonSerializer.Serialize(output.Writer, value, value.GetType(), Form);
+        // As an object, a value gets the discriminator that its base class declares with [JsonDerivedType].
+        JsonSerializer.Serialize<object>(output.Writer, value, Form);
         running = null;
         var json = output.Buffer.WrittenSpan.ToArray();
         foreach (var (position, problem) in output.Losses) ModuleScope.Current?.Lost(PlaceOf(json, position), problem);
@@ -76,7 +78,18 @@ internal static class ResultSerializer
         return string.Join('.', path.Select(step => step.Name).Prepend("result"));
     }
 
-    private static void WatchForLosses(JsonTypeInfo contract)
+    private static void WatchCollection(JsonTypeInfo contract)
+    {
+        if (contract.Kind is not (JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary)) return;
+        var type = contract.Type;
+        var isGroup = type.GetInterfaces().Append(type).Any(one => one.IsGenericType && one.GetGenericTypeDefinition() == typeof(IGrouping<,>));
+        var hasOwnData = type.GetMembers(BindingFlags.Instance | BindingFlags.Public)
+            .Any(member => !TypeNames.IsOfFramework(member.DeclaringType!) && RestorableMembers.StorageOf(member) is not null);
+        if (isGroup || hasOwnData)
+            contract.OnSerializing += _ => NoteLoss($"is of type {TypeNames.Of(type)}, of which only the elements are written. Use a record with a list");
+    }
+
+    private static void WatchObject(JsonTypeInfo contract)
     {
         if (contract.Kind != JsonTypeInfoKind.Object || Nullable.GetUnderlyingType(contract.Type) is not null) return;
         var type = contract.Type;

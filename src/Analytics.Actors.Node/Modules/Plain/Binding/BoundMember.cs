@@ -26,7 +26,11 @@ internal sealed record BoundMember(string Name, string? ExactName, ValueReader R
     public bool IsOptional => AllowsNull || Parameter is { HasDefaultValue: true };
 
     // Reflection returns the default value of a nullable enum as a number.
-    private object? DefaultValue => Parameter!.DefaultValue is { } value && Reader.Type.IsEnum ? Enum.ToObject(Reader.Type, value) : Parameter.DefaultValue;
+    private object? DefaultValue => (Parameter!.DefaultValue, Nullable.GetUnderlyingType(Parameter.ParameterType)) switch
+    {
+        ({ } number, { IsEnum: true } type) => Enum.ToObject(type, number),
+        var (value, _) => value,
+    };
 
     /// <summary>Removes letter case and separators, so that <c>PeakKw</c> equals <c>peak_kw</c>.</summary>
     public static string Normalize(string name) => string.Concat(name.Where(char.IsLetterOrDigit).Select(char.ToLowerInvariant));

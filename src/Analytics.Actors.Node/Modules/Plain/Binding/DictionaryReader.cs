@@ -31,7 +31,7 @@ internal sealed class DictionaryReader(Type concrete, Type keyType, Elements val
     private object? KeyOf(string name)
     {
         if (keyType == typeof(string)) return name;
-        if (keyType.IsEnum) return Enum.TryParse(keyType, name, ignoreCase: true, out var member) ? member : null;
+        if (keyType.IsEnum) return Enum.TryParse(keyType, name, ignoreCase: true, out var member) && EnumNames.IsValid(member, name) ? member : null;
         if (keyType == typeof(DateOnly)) return DateOnly.TryParseExact(name, "O", out var day) ? day : null;
         try
         {

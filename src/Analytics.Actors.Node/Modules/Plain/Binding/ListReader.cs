@@ -50,9 +50,7 @@ internal sealed class ListReader(Type type, Elements elements, Func<Array, objec
         if (CopyOf(fragment, name) is { } array) return fromArray(array);
         using var document = Parse(fragment.GetJson(name));
         var value = document.RootElement;
-        var isList = value.ValueKind == JsonValueKind.Array;
-        var lacksRows = isList && ListDepth > 1 && value.EnumerateArray().All(entry => entry.ValueKind != JsonValueKind.Array);
-        return !isList || lacksRows ? Collect([value], 1) : Read(value);
+        return IsSingleEntry(value) ? Collect([value], 1) : Read(value);
     }
 
     protected override object? Convert(JsonElement value)
@@ -61,6 +59,16 @@ internal sealed class ListReader(Type type, Elements elements, Func<Array, objec
         // A window with only one entry has single values instead of lists.
         if (isProperty && !MayHaveDepth(value, ListDepth)) return Collect([value], 1);
         return value.ValueKind == JsonValueKind.Array ? Collect(value.EnumerateArray(), value.GetArrayLength()) : throw BindingException.WrongType(value, Type);
+    }
+
+    private bool IsSingleEntry(JsonElement window)
+    {
+        if (window.ValueKind != JsonValueKind.Array) return true;
+        var hasEntries = ListDepth == 1 || window.EnumerateArray().Any(entry => entry.ValueKind == JsonValueKind.Array);
+        if (hasEntries) return false;
+        // Several entries without a list look like one list without values. A type that expects such entries gets them.
+        var hasOnlyNulls = window.GetArrayLength() > 1 && window.EnumerateArray().All(entry => entry.ValueKind == JsonValueKind.Null);
+        return !(hasOnlyNulls && elements.AllowsNull);
     }
 
     private static bool MayHaveDepth(JsonElement value, int depth)

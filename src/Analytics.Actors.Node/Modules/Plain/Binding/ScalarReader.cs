@@ -27,7 +27,7 @@ internal sealed class ScalarReader(Type type, Func<JsonElement, object?> convert
         new(typeof(string), value => value.ValueKind is JsonValueKind.String or JsonValueKind.Number ? value.ToString() : null, Texts),
         new(typeof(DateTime), value => ReadTime(value), Texts) { IsTime = true },
         new(typeof(DateTimeOffset), value => ReadInstant(value), [.. Numbers, FieldType.Text]) { IsTime = true },
-        new(typeof(DateOnly), value => ReadTime(value) is { TimeOfDay.Ticks: 0 } day ? DateOnly.FromDateTime(day) : null, Texts) { IsTime = true },
+        new(typeof(DateOnly), value => ReadDay(value), Texts) { IsTime = true },
         new(typeof(TimeSpan), value => ReadDuration(value), FieldType.Text),
     }.ToDictionary(reader => reader.Type);
 
@@ -72,6 +72,14 @@ internal sealed class ScalarReader(Type type, Func<JsonElement, object?> convert
         if (time.Kind != DateTimeKind.Utc) throw new BindingException("is a local time without a UTC offset. Declare it as DateTime");
         var hasOffset = DateTimeOffset.TryParse(value.ToString(), CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var written);
         return new DateTimeOffset(time).ToOffset(hasOffset ? written.Offset : TimeSpan.Zero);
+    }
+
+    // Midnight is that of the written offset. In UTC, it can belong to another day.
+    private static DateOnly? ReadDay(JsonElement value)
+    {
+        var time = ReadTime(value);
+        var written = time is { Kind: DateTimeKind.Utc } ? ReadInstant(value)?.DateTime : time;
+        return written is { TimeOfDay.Ticks: 0 } midnight ? DateOnly.FromDateTime(midnight) : null;
     }
 
     // C# modules write 01:30:00, and Python modules write P0DT1H30M0S. A bare number has no unit.

@@ -13,7 +13,7 @@ internal sealed class SerializerReader(Type type, JsonSerializerOptions options)
         try
         {
             var read = value.Deserialize(Type, options);
-            var isUndefined = Type.IsEnum && !Type.IsDefined(typeof(FlagsAttribute), inherit: false) && !Enum.IsDefined(Type, read!);
+            var isUndefined = read is Enum && !EnumNames.IsValid(read, value.ToString());
             return isUndefined ? throw BindingException.WrongType(value, Type) : read;
         }
         catch (Exception wrong) when (wrong is JsonException or NotSupportedException)

@@ -19,7 +19,7 @@ internal sealed class ValueReaders
     {
         IncludeFields = true,
         MaxDepth = 128,
-        Converters = { new JsonStringEnumConverter() },
+        Converters = { new EnumNames() },
         TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { RestorableMembers.AddSetters } },
     };
 
@@ -101,6 +101,7 @@ internal sealed class ValueReaders
         var type = contract.Type;
         var isOwnClass = !type.IsAbstract && !TypeNames.IsOfFramework(type) && type != typeof(Core.Windows.NumericSeries);
         if (!isOwnClass) throw Unsupported(type, "Use a simple type, an array, or your own record or class");
+        if (contract.PolymorphismOptions is not null) throw Unsupported(type, "Replace [JsonDerivedType] with nullable members, or use JsonElement");
         if (contract.Properties.Any(property => property.IsExtensionData)) throw Unsupported(type, "Replace [JsonExtensionData] with a parameter ModuleInput");
         // The serializer ignores the primary constructor of a struct, and thus its default values.
         var constructor = type.GetConstructors() is [var only] ? only : contract.ConstructorAttributeProvider as ConstructorInfo;
@@ -150,7 +151,7 @@ internal sealed class ValueReaders
         if (property?.CustomConverter is { } converter)
         {
             var options = new JsonSerializerOptions(Form);
-            options.Converters.Insert(0, converter);
+            options.Converters.Insert(0, new MemberConverter(converter, Form));
             return new BoundMember(name, fieldName, new SerializerReader(type, options), allowsNull);
         }
 

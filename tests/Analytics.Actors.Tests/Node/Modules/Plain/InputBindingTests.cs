@@ -29,6 +29,10 @@ public sealed class InputBindingTests
     [InlineData(typeof(DateTimeOffset), "'2025-11-04T11:00:00+08:00'")]
     [InlineData(typeof(DateTimeOffset), "1762225200", "'2025-11-04T03:00:00+00:00'")]
     [InlineData(typeof(DateOnly), "'2025-11-04'")]
+    [InlineData(typeof(DateOnly), "'2025-11-04T00:00:00+08:00'", "'2025-11-04'")]
+    [InlineData(typeof(Status), "2")]
+    [InlineData(typeof(Converted), "{'all':[1,2]}", "{'all':[1,2],'day':'Monday'}")]
+    [InlineData(typeof(Converted), "{'all':1,'day':'Friday'}", "{'all':[1],'day':'Friday'}")]
     [InlineData(typeof(TimeSpan), "'P-1DT23H0M0S'", "'-01:00:00'")]
     [InlineData(typeof(float[]), "[1.5,null]")]
     [InlineData(typeof(ReadOnlyMemory<double>), "[1.5,null]")]
@@ -48,6 +52,10 @@ public sealed class InputBindingTests
     [InlineData(typeof(int), "3.5", ".Kw is 3.5, which does not fit int")]
     [InlineData(typeof(int), "3000000000", "does not fit int")]
     [InlineData(typeof(DayOfWeek), "77", "does not fit DayOfWeek")]
+    [InlineData(typeof(DayOfWeek), "'Monday, Tuesday'", "does not fit DayOfWeek")]
+    [InlineData(typeof(Dictionary<DayOfWeek, int>), "{'Monday, Tuesday':1}", "no distinct DayOfWeek")]
+    [InlineData(typeof(Converted), "{'all':'x'}", ".Kw.All is \"x\", which does not fit List<double>")]
+    [InlineData(typeof(DateOnly), "'2025-11-03T19:00:00-05:00'", "does not fit DateOnly")]
     [InlineData(typeof(float), "1e39", "does not fit float")]
     [InlineData(typeof(double), "1e999", "does not fit double")]
     [InlineData(typeof(double), "'3,5'", "does not fit double")]
@@ -146,12 +154,48 @@ public sealed class InputBindingTests
         run.EnsureSuccess().ResultsOf("m").Select(result => result.GetProperty("kw").GetRawText()).ShouldBe([$"[{first}]", $"[{first},[3]]"]);
     }
 
+    [Fact]
+    public async Task A_window_without_any_list_has_one_missing_row_per_entry()
+    {
+        var sink = new Sink<OptionalRows>();
+        (await OfAsync("'window': 3, 'fields': ['kw']", "", ["'kw': null", "'kw': null", "'kw': [3]"], PlainModule.From("m", sink))).EnsureSuccess();
+        sink.Seen.Select(input => JsonSerializer.Serialize(input.Kw)).ShouldBe(["[null]", "[null,null]", "[null,null,[3]]"]);
+    }
+
+    [Fact]
+    public void A_polymorphic_input_is_rejected_because_it_would_lose_the_derived_members() =>
+        Should.Throw<ModuleLoadException>(() => EchoOf(typeof(PlainClassTests.Command))).Message.ShouldContain("Replace [JsonDerivedType]");
+
     private static IModule EchoOf(Type type) => PlainModule.From("m", Activator.CreateInstance(typeof(Echo<>).MakeGenericType(type))!);
 
     private static async Task<JsonElement> EchoAsync(Type type, string value) =>
         (await EchoOf(type).CallAsync(JsonInput.Of(Quoted($"{{'kw':{value}}}")), default)).Element()!.Value.GetProperty("kw");
 
     public sealed record Holder<T>(T Kw);
+
+    [JsonConverter(typeof(StatusCodes))]
+    public enum Status { Idle, Charging, Faulted }
+
+    public sealed class StatusCodes : JsonConverter<Status>
+    {
+        public override Status Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) => (Status)(reader.GetInt32() - 1);
+
+        public override void Write(Utf8JsonWriter writer, Status value, JsonSerializerOptions options) => writer.WriteNumberValue((int)value + 1);
+    }
+
+    public sealed class OneOrMany : JsonConverter<List<double>>
+    {
+        public override List<double>? Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            reader.TokenType == JsonTokenType.StartArray ? JsonSerializer.Deserialize<List<double>>(ref reader, options) : [reader.GetDouble()];
+
+        public override void Write(Utf8JsonWriter writer, List<double> value, JsonSerializerOptions options) => JsonSerializer.Serialize(writer, value, options);
+    }
+
+    public sealed record Converted(
+        [property: JsonConverter(typeof(OneOrMany))] List<double> All,
+        [property: JsonConverter(typeof(JsonStringEnumConverter))] DayOfWeek? Day = DayOfWeek.Monday);
+
+    public sealed record OptionalRows(double[]?[] Kw);
 
     public sealed record Names(string[] All);
 

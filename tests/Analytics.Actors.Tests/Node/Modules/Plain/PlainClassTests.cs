@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json.Serialization;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Workers;
@@ -28,13 +29,15 @@ public sealed class PlainClassTests
     }
 
     [Fact]
-    public async Task The_test_kit_rejects_a_misspelled_module_on_request()
+    public async Task The_test_kit_rejects_a_misspelled_or_forgotten_module_on_request()
     {
         var run = await OfAsync("", "", ["'kw': 1"], PlainModule.From("typo", new Counter()));
         run.ResultsOf("typo").ShouldBeEmpty();
         Should.Throw<InvalidOperationException>(run.EnsureSuccess).Message.ShouldContain("\"typo\"");
         run = await OfAsync("", "", ["'kw': 1"], PlainModule.From("m", new Counter()));
         Should.Throw<ArgumentException>(() => run.EnsureSuccess().ResultsOf("typo"));
+        run = await OfAsync("", "", ["'kw': 1"]);
+        Should.Throw<ArgumentException>(() => run.EnsureSuccess().ResultsOf("m")).Message.ShouldContain("has no code");
     }
 
     [Fact]
@@ -79,11 +82,14 @@ public sealed class PlainClassTests
     {
         (await ResultOfAsync(new { PeakKw = double.NaN, Some = new float?[] { float.NaN }, ById = new Dictionary<double, int> { [0.5] = 1 } }))
             .ShouldBe(Quoted("{'peakKw':null,'some':[null],'byId':{'0.5':1}}"));
+        (await ResultOfAsync(new Discharge(5))).ShouldBe(Quoted("{'$type':'discharge','kw':5}"));
         warnings.ShouldBeEmpty();
         (await ResultOfAsync(new { Ratio = double.PositiveInfinity })).ShouldBe(Quoted("{'ratio':null}"));
         await ResultOfAsync(new { Range = (Low: 1, High: 2) });
         await ResultOfAsync(new { Parts = new Totals[] { new(), new MoreTotals() } });
-        warnings.Select(text => text.Split(' ')[5]).ShouldBe(["result.ratio", "result.range", "result.parts"]);
+        await ResultOfAsync(new { Groups = Enumerable.Range(1, 2).GroupBy(gun => gun) });
+        await ResultOfAsync(new { Series = new NamedSeries() });
+        warnings.Select(text => text.Split(' ')[5]).ShouldBe(["result.ratio", "result.range", "result.parts", "result.groups", "result.series"]);
 
         async Task<string> ResultOfAsync(object value)
         {
@@ -126,6 +132,14 @@ public sealed class PlainClassTests
     {
         var result = await Logged(new Averages()).CallAsync(Input("{'kw':1}", "{'Seen':['NaN'],'Mean':3,'Offset':2}"), default);
         ModuleFolder.Text(result.State).ShouldBe(Quoted("{'Seen':['NaN',1],'Offset':2}"));
+        warnings.ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task A_state_can_have_a_private_list_and_a_property_of_the_same_name()
+    {
+        var result = await Logged(new Encapsulated()).CallAsync(Input("{'kw':2}", "{'Values':[1],'values':[1]}"), default);
+        ModuleFolder.Text(result.State).ShouldBe(Quoted("{'values':[1,2]}"));
         warnings.ShouldBeEmpty();
     }
 
@@ -242,6 +256,30 @@ public sealed class PlainClassTests
     public sealed class Returning(object value)
     {
         public object Call(ModuleInput input) => value;
+    }
+
+    [JsonDerivedType(typeof(Discharge), "discharge")]
+    public record Command(double Kw);
+
+    public sealed record Discharge(double Kw) : Command(Kw);
+
+    public sealed class NamedSeries : List<double>
+    {
+        public string Unit { get; set; } = "kW";
+    }
+
+    public sealed class Encapsulated
+    {
+        [JsonInclude]
+        private List<double> values = [];
+
+        public IReadOnlyList<double> Values => values;
+
+        public object? Call(Reading input, Encapsulated state)
+        {
+            state.values = [.. state.values, input.Kw];
+            return null;
+        }
     }
 
     public sealed class Secretive
