@@ -17,7 +17,6 @@ internal sealed class RegisteredModules(ApplicationServices application, ILogger
 
     // Only an instance tells its name, and the root container must not create a scoped one. The scope also owns the transient modules.
     private readonly AsyncServiceScope scope = application.Root.CreateAsyncScope();
-    private readonly AsyncServiceScope trialScope = application.Root.CreateAsyncScope();
     private readonly List<IModule> owned = [];
 
     public List<IModule> Resolve() =>
@@ -32,7 +31,6 @@ internal sealed class RegisteredModules(ApplicationServices application, ILogger
         var disposals = owned.ConvertAll(module => ModuleInstances.DisposeAsync(module).AsTask());
         owned.Clear();
         await Task.WhenAll(disposals).ConfigureAwait(false);
-        await trialScope.DisposeAsync().ConfigureAwait(false);
         await scope.DisposeAsync().ConfigureAwait(false);
     }
 
@@ -70,48 +68,27 @@ internal sealed class RegisteredModules(ApplicationServices application, ILogger
 
     private IModule WithLifetime(IModule module, ServiceDescriptor? registration, Func<object, IModule> adapt)
     {
-        if (registration is null || !IsPerCall(registration, ModuleInstances.InstanceOf(module)!, adapt)) return module;
-        return ScopedModule.Like(module, application.Root, services =>
+        if (registration is null || !IsPerCall(registration.Lifetime, ModuleInstances.TypeOf(module))) return module;
+        // A factory can return one object for all scopes.
+        var first = ModuleInstances.InstanceOf(module);
+        return ScopedModule.Like(module, application.Root, CreateForCall, shared: first);
+
+        IModule CreateForCall(IServiceProvider services)
         {
-            if (registration.Lifetime == ServiceLifetime.Transient) ModuleScope.Current?.Hint(TransientHint);
-            return adapt(Create(registration, services));
-        });
+            var created = adapt(Create(registration, services));
+            var isNew = !ReferenceEquals(ModuleInstances.InstanceOf(created), first);
+            if (isNew && registration.Lifetime == ServiceLifetime.Transient) ModuleScope.Current?.Hint(TransientHint);
+            return created;
+        }
     }
 
     // A transient module whose services can be shared keeps one instance, so that it need not load its model for each call.
-    private bool IsPerCall(ServiceDescriptor registration, object instance, Func<object, IModule> adapt)
+    private bool IsPerCall(ServiceLifetime lifetime, Type type) => lifetime switch
     {
-        if (registration.Lifetime == ServiceLifetime.Singleton) return false;
-        var parameters = instance.GetType().GetConstructors().SelectMany(constructor => constructor.GetParameters());
-        var needsScope = registration.Lifetime == ServiceLifetime.Scoped
-            || parameters.Any(parameter => parameter.ParameterType == typeof(IServiceProvider) || application.NeedsScope(parameter));
-        if (registration.ImplementationFactory is not { } factory) return needsScope;
-
-        // Only a second call shows what a factory resolves, and whether it returns a shared object, which no call may dispose.
-        var watched = new WatchedServices(application, trialScope.ServiceProvider);
-        var second = factory(watched);
-        if (ReferenceEquals(second, instance)) return false;
-        owned.Add(adapt(second));
-        return needsScope || watched.NeedsScope;
-    }
-
-    private sealed class WatchedServices(ApplicationServices application, IServiceProvider services) : IKeyedServiceProvider
-    {
-        public bool NeedsScope { get; private set; }
-
-        public object? GetService(Type serviceType) => For(serviceType, null).GetService(serviceType);
-
-        public object? GetKeyedService(Type serviceType, object? serviceKey) => For(serviceType, serviceKey).GetKeyedService(serviceType, serviceKey);
-
-        public object GetRequiredKeyedService(Type serviceType, object? serviceKey) =>
-            For(serviceType, serviceKey).GetRequiredKeyedService(serviceType, serviceKey);
-
-        private IServiceProvider For(Type type, object? key)
-        {
-            NeedsScope |= application.NeedsScope(type, key);
-            return services;
-        }
-    }
+        ServiceLifetime.Scoped => true,
+        ServiceLifetime.Transient => application.NeedsScope(type),
+        _ => false,
+    };
 }
 
 /// <summary>A plain class that an application has added as a module or a batch handler.</summary>

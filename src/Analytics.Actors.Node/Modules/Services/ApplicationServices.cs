@@ -1,4 +1,5 @@
 using System.Reflection;
+using Analytics.Actors.Core.Modules;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 
@@ -7,6 +8,8 @@ namespace Analytics.Actors.Node.Modules.Services;
 /// <summary>The container of an application that embeds a node, with the registrations that tell the lifetimes of its services.</summary>
 internal sealed record ApplicationServices(IServiceProvider Root, IReadOnlyList<ServiceDescriptor> Registrations)
 {
+    private static readonly Type[] OptionsSources = [typeof(IConfigureOptions<>), typeof(IPostConfigureOptions<>), typeof(IOptions<>)];
+
     public static object? KeyOf(ParameterInfo parameter) => parameter.GetCustomAttribute<FromKeyedServicesAttribute>()?.Key;
 
     /// <summary>True if the type is that of a service, or its namesake from the module's own copy of a library.</summary>
@@ -18,20 +21,38 @@ internal sealed record ApplicationServices(IServiceProvider Root, IReadOnlyList<
 
     /// <summary>True if the application configures options of this type or of its namesake.</summary>
     public bool Configures(Type options) => Registrations.Select(service => service.ServiceType)
-        .Any(type => DefinitionOf(type) == typeof(IConfigureOptions<>) && type.GenericTypeArguments.FirstOrDefault()?.FullName == options.FullName);
+        .Any(type => OptionsSources.Contains(DefinitionOf(type)) && type.GenericTypeArguments.FirstOrDefault()?.FullName == options.FullName);
 
     /// <summary>True if the container has a service for the parameter. It never gets a type of loaded code, which it would keep in memory.</summary>
-    public bool Supplies(ParameterInfo parameter) => !parameter.ParameterType.IsCollectible && RegistrationsOf(parameter.ParameterType, KeyOf(parameter)).Any();
+    public bool Supplies(ParameterInfo parameter)
+    {
+        var type = parameter.ParameterType;
+        // Every host has options of any type, but they are empty unless the application configures them.
+        var isEmptyOptions = DefinitionOf(type) == typeof(IOptions<>) && !Configures(type.GenericTypeArguments[0]);
+        return !type.IsCollectible && !isEmptyOptions && RegistrationsOf(parameter).Any();
+    }
 
     /// <summary>True if concurrent calls must not share the parameter's service. A transient service can hold a scoped one.</summary>
-    public bool NeedsScope(ParameterInfo parameter) => NeedsScope(parameter.ParameterType, KeyOf(parameter));
-
-    /// <inheritdoc cref="NeedsScope(ParameterInfo)"/>
-    public bool NeedsScope(Type type, object? key) =>
-        type != typeof(HttpClient) && RegistrationsOf(type, key).Any(service => service.Lifetime != ServiceLifetime.Singleton);
-
-    private IEnumerable<ServiceDescriptor> RegistrationsOf(Type requested, object? key)
+    public bool NeedsScope(ParameterInfo parameter)
     {
+        if (parameter.ParameterType == typeof(IServiceProvider)) return true;
+        return parameter.ParameterType != typeof(HttpClient) && RegistrationsOf(parameter).Any(service => service.Lifetime != ServiceLifetime.Singleton);
+    }
+
+    /// <summary>True if a constructor of the class needs a scope. A factory may construct further classes for it, which count too.</summary>
+    public bool NeedsScope(Type type) => NeedsScope(type, []);
+
+    private bool NeedsScope(Type type, HashSet<Type> seen)
+    {
+        if (TypeNames.IsOfFramework(type) || !seen.Add(type)) return false;
+        var parameters = type.GetConstructors().SelectMany(constructor => constructor.GetParameters());
+        return parameters.Any(parameter => NeedsScope(parameter) || (!RegistrationsOf(parameter).Any() && NeedsScope(parameter.ParameterType, seen)));
+    }
+
+    private IEnumerable<ServiceDescriptor> RegistrationsOf(ParameterInfo parameter)
+    {
+        var requested = parameter.ParameterType;
+        var key = KeyOf(parameter);
         var type = ElementOf(requested);
         var all = from service in Registrations
                   where service.ServiceType == type || service.ServiceType == DefinitionOf(type)

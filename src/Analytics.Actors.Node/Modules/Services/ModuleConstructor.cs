@@ -3,6 +3,7 @@ using System.Reflection;
 using System.Text.Json.Serialization;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Modules.Assemblies;
+using Analytics.Actors.Node.Workers.Output;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 
@@ -71,6 +72,12 @@ internal sealed class ModuleConstructor
     public Func<IServiceProvider?, object> Bind(List<string>? unused)
     {
         var settings = ModuleSettings.Read(settingsType, code, unused);
+        if (settingsType is not null && ModuleSettings.MayBeService(settingsType, constructor.DeclaringType!, code))
+        {
+            ModuleScope.Current?.Hint(
+                $"the constructor gets a new {settingsType.Name} with default values as its settings. If that is a service, an application must register it");
+        }
+
         var parameters = constructor.GetParameters();
         return scope => constructor.Invoke(BindingFlags.DoNotWrapExceptions, null, Array.ConvertAll(parameters, one => ArgumentFor(one, scope)), null);
 

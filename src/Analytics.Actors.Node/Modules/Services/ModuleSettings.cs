@@ -47,6 +47,17 @@ internal sealed class ModuleSettings(JsonSerializerOptions form)
         return new ModuleSettings(FormOf(type)).Bind(given, type, code, unused);
     }
 
+    /// <summary>True if a class that is read as settings looks like a service, which an application would have filled with its data.</summary>
+    public static bool MayBeService(Type type, Type module, CSharpCode code)
+    {
+        var contract = FormOf(type).GetTypeInfo(type);
+        if (contract.Kind != JsonTypeInfoKind.Object) return false;
+        var takesNoSettings = contract.Properties.All(property => RestorableMembers.IsComputed(property, contract));
+        // A service is defined in a library that the module shares with the application.
+        var isUnconfiguredLibraryType = code.Settings is null && type.Assembly != module.Assembly;
+        return takesNoSettings || isUnconfiguredLibraryType;
+    }
+
     // A field can make a class unusable whose properties work, as "limit" beside "Limit" does. The key of a field is then an unknown setting.
     private static JsonSerializerOptions FormOf(Type type)
     {
@@ -65,8 +76,6 @@ internal sealed class ModuleSettings(JsonSerializerOptions form)
     {
         MatchKeys(given, type, "settings");
         var contract = form.GetTypeInfo(type);
-        if (contract.Kind == JsonTypeInfoKind.Object && contract.Properties.All(property => RestorableMembers.IsComputed(property, contract)))
-            ModuleScope.Current?.Hint($"the constructor gets a new {type.Name} as its settings. If that is a service, an application must register it");
         var known = contract.Properties.Select(property => property.Name).ToList();
         // A type without properties, such as a dictionary, accepts every key.
         var unknown = given.Select(field => field.Key).Where(name => known.Count > 0 && !known.Contains(name, StringComparer.OrdinalIgnoreCase)).ToList();
@@ -158,13 +167,18 @@ internal sealed class ModuleSettings(JsonSerializerOptions form)
             foreach (var rule in RulesOf(member).Concat(RulesOf(property.AssociatedParameter?.AttributeProvider)))
                 Require(rule.GetValidationResult(get(owner), context), $"{path}.{property.Name}");
             // A computed property can throw, or return new objects without end.
-            if (RestorableMembers.StorageOf(member) is { } storage) Validate(storage.GetValue(owner), $"{path}.{property.Name}", seen);
+            if (FieldOf(member) is { } storage) Validate(storage.GetValue(owner), $"{path}.{property.Name}", seen);
         }
 
         var whole = new ValidationContext(owner) { DisplayName = path };
         foreach (var rule in RulesOf(owner.GetType())) Require(rule.GetValidationResult(owner, whole), path);
         foreach (var result in (owner as IValidatableObject)?.Validate(whole) ?? []) Require(result, path);
     }
+
+    // A handwritten property usually keeps its value in a field such as "_limits".
+    private static FieldInfo? FieldOf(MemberInfo member) => RestorableMembers.StorageOf(member)
+        ?? Array.Find(member.DeclaringType!.GetFields(RestorableMembers.Declared), field =>
+            field.FieldType == (member as PropertyInfo)?.PropertyType && field.Name.EndsWith(member.Name, StringComparison.OrdinalIgnoreCase));
 
     private static IEnumerable<ValidationAttribute> RulesOf(ICustomAttributeProvider? target) =>
         target?.GetCustomAttributes(typeof(ValidationAttribute), inherit: true).Cast<ValidationAttribute>() ?? [];

@@ -9,9 +9,11 @@ internal sealed class ScopedModule : IModuleAdapter
 {
     private readonly IServiceProvider root;
     private readonly Func<IServiceProvider, IModule> create;
+    private readonly object? shared;
 
-    private ScopedModule(IModule sample, IServiceProvider root, Func<IServiceProvider, IModule> create)
+    private ScopedModule(IModule sample, IServiceProvider root, Func<IServiceProvider, IModule> create, object? shared)
     {
+        this.shared = shared;
         this.root = root;
         this.create = create;
         Name = sample.Name;
@@ -28,23 +30,27 @@ internal sealed class ScopedModule : IModuleAdapter
     public object? Instance => null;
 
     /// <summary>Creates and disposes a first instance, which shows that the services exist.</summary>
+    /// <remarks>The instance is created on the calling thread, because a container such as Autofac may hold a lock that the services need.</remarks>
     /// <param name="create">Returns a module whose instance the caller disposes.</param>
     public static IModule Create(IServiceProvider root, Func<IServiceProvider, IModule> create) =>
-        Task.Run(() => RunAsync(root, create, sample => new ValueTask<IModule>(Like(sample, root, create))).AsTask()).GetAwaiter().GetResult();
+        RunAsync(root, create, shared: null, sample => new ValueTask<IModule>(Like(sample, root, create))).AsTask().GetAwaiter().GetResult();
 
     /// <param name="sample">An instance that tells the name and the kind of the module.</param>
-    public static IModule Like(IModule sample, IServiceProvider root, Func<IServiceProvider, IModule> create)
+    /// <param name="shared">An instance that no call may dispose, if <paramref name="create"/> returns it again.</param>
+    public static IModule Like(IModule sample, IServiceProvider root, Func<IServiceProvider, IModule> create, object? shared = null)
     {
-        var scoped = new ScopedModule(sample, root, create);
+        var scoped = new ScopedModule(sample, root, create, shared);
         return sample is VectorizedModule ? new Vectorized(scoped) : scoped;
     }
 
     public ValueTask<ModuleResult> CallAsync(ModuleInput input, CancellationToken cancellation) =>
-        RunAsync(root, create, module => module.CallAsync(input, cancellation));
+        RunAsync(root, create, shared, module => module.CallAsync(input, cancellation));
 
-    private static async ValueTask<T> RunAsync<T>(IServiceProvider root, Func<IServiceProvider, IModule> create, Func<IModule, ValueTask<T>> call)
+    private static async ValueTask<T> RunAsync<T>(
+        IServiceProvider root, Func<IServiceProvider, IModule> create, object? shared, Func<IModule, ValueTask<T>> call)
     {
-        await using var scope = root.CreateAsyncScope();
+        var scope = root.CreateAsyncScope();
+        await using var disposal = scope.ConfigureAwait(false);
         var module = create(scope.ServiceProvider);
         try
         {
@@ -52,7 +58,8 @@ internal sealed class ScopedModule : IModuleAdapter
         }
         finally
         {
-            await ModuleInstances.DisposeAsync(module).ConfigureAwait(false);
+            var isShared = ReferenceEquals(ModuleInstances.InstanceOf(module), shared);
+            if (!isShared) await ModuleInstances.DisposeAsync(module).ConfigureAwait(false);
         }
     }
 
@@ -67,6 +74,6 @@ internal sealed class ScopedModule : IModuleAdapter
         public object? Instance => null;
 
         public override ValueTask<StationOutcomes> CallAsync(IReadOnlyList<ModuleInput> inputs, CancellationToken cancellation) =>
-            RunAsync(scoped.root, scoped.create, module => ((VectorizedModule)module).CallAsync(inputs, cancellation));
+            RunAsync(scoped.root, scoped.create, scoped.shared, module => ((VectorizedModule)module).CallAsync(inputs, cancellation));
     }
 }

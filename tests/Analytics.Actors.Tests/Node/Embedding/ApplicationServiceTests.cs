@@ -6,6 +6,7 @@ using Analytics.Actors.Node.Embedding;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Modules.Services;
 using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Node.Workers.Output;
 using Analytics.Actors.Tests.Core.Modules;
 using Analytics.Actors.Tests.Node.Http;
 using Analytics.Actors.Tests.Tool.Recompute;
@@ -28,6 +29,7 @@ public sealed class ApplicationServiceTests
         ["factory"] = services => services.AddScoped<IModule>(scope => new Raw(scope.GetRequiredService<Unit>())),
         ["transient factory"] = services => services.AddTransient<IModule>(scope => new Wrapper(new Raw(scope.GetRequiredService<Unit>()))),
         ["plain"] = services => services.AddModule<Fee>("m"),
+        ["service provider"] = services => services.AddModule<Locator>("m"),
         ["plain service"] = services => services.AddScoped<Fee>().AddModule<Fee>("m"),
         ["vectorized"] = services => services.AddModule<Fees>("m"),
     };
@@ -53,11 +55,65 @@ public sealed class ApplicationServiceTests
     [Fact]
     public async Task A_shared_instance_stays_shared_whatever_its_registration_says()
     {
-        var shared = new Raw(new Unit(used));
-        var services = new ServiceCollection().AddScoped<IModule>(_ => shared).AddSingleton(shared).AddTransient<IModule, Wrapper>();
+        var shared = new Model();
+        var services = new ServiceCollection().AddScoped<IModule>(_ => PlainModule.From("m", shared));
         await using var root = services.BuildServiceProvider();
         await using var registered = new RegisteredModules(new ApplicationServices(root, [.. services]), NullLoggerFactory.Instance);
-        registered.Resolve().Select(module => module.GetType()).ShouldBe([typeof(Raw), typeof(Wrapper)]);
+        await registered.Resolve().Single().CallAsync(JsonInput.Of("{}"), default);
+        shared.IsDisposed.ShouldBeFalse();
+    }
+
+    [Fact]
+    public async Task A_transient_module_without_scoped_services_is_created_once()
+    {
+        var created = 0;
+        var services = new ServiceCollection().AddSingleton(used).AddSingleton<Unit>().AddTransient<IModule>(provider =>
+        {
+            created++;
+            return new Wrapper(new Raw(provider.GetRequiredService<Unit>()));
+        });
+        await using var root = services.BuildServiceProvider();
+        await using var registered = new RegisteredModules(new ApplicationServices(root, [.. services]), NullLoggerFactory.Instance);
+        await registered.Resolve().Single().CallAsync(JsonInput.Of("{}"), default);
+        created.ShouldBe(1);
+    }
+
+    [Fact]
+    public void The_first_scope_is_used_on_the_thread_that_may_hold_the_lock_of_the_container()
+    {
+        using var root = new ServiceCollection().BuildServiceProvider();
+        var thread = 0;
+        ScopedModule.Create(root, _ =>
+        {
+            thread = Environment.CurrentManagedThreadId;
+            return PlainModule.From("m", new Model());
+        });
+        thread.ShouldBe(Environment.CurrentManagedThreadId);
+    }
+
+    [Theory]
+    [InlineData(false, 7)]
+    [InlineData(true, 3)]
+    public void Options_come_from_the_application_only_if_it_configures_them(bool isConfigured, double expected)
+    {
+        var services = new ServiceCollection().AddOptions();
+        if (isConfigured) services.Configure<Price>(price => price.PerKw = 3);
+        using var root = services.BuildServiceProvider();
+        var available = ModuleServices.None with { Application = new ApplicationServices(root, [.. services]) };
+        var code = new CSharpCode("m", "", "") { Settings = """{"perKw":7}""", SharesSettings = true };
+        var module = (Tuple<IOptions<Price>>)new ModuleConstructor(typeof(Tuple<IOptions<Price>>), code, available).Bind([])(null);
+        module.Item1.Value.PerKw.ShouldBe(expected);
+    }
+
+    [Theory]
+    [InlineData(null, 1)]
+    [InlineData("{}", 0)]
+    public void A_service_that_no_application_supplies_is_a_warning(string? settings, int warnings)
+    {
+        var log = new WorkerLog("m", NullLogger.Instance, _ => { }, TimeProvider.System);
+        using var scope = ModuleScope.Enter(log, station: null);
+        new ModuleConstructor(typeof(Tuple<Price>), new CSharpCode("m", "", "") { Settings = settings }, ModuleServices.None).Bind(null);
+        log.Hints.Count(hint => hint.Contains("a new Price with default values", StringComparison.Ordinal)).ShouldBe(warnings);
     }
 
     [Fact]
@@ -152,6 +208,20 @@ public sealed class ApplicationServiceTests
             log.LogInformation("Got {Kw} kW", input.Kw);
             return unit.Use(input);
         }
+    }
+
+    public sealed class Locator(IServiceProvider services)
+    {
+        public Reading Call(Reading input) => services.GetRequiredService<Unit>().Use(input);
+    }
+
+    public sealed class Model : IDisposable
+    {
+        public bool IsDisposed { get; private set; }
+
+        public object Call(ModuleInput input) => new { IsDisposed };
+
+        public void Dispose() => IsDisposed = true;
     }
 
     public sealed class Fees(Unit unit)

@@ -24,6 +24,7 @@ public sealed class ModuleSettingsTests
     [Theory]
     [InlineData("{'limit':-5}", "settings.limit: The field limit must be between 1 and 1000")]
     [InlineData("{'steps':[{'kw':1},{'power':11}]}", "settings.steps[1].power: ")]
+    [InlineData("{'last':{'kw':11}}", "settings.last.power: ")]
     [InlineData("{'factor':2000}", "settings: the factor exceeds the limit")]
     [InlineData("{'twice':[7]}", "settings.twice: the value has no effect")]
     public void An_invalid_setting_is_rejected_with_its_path(string settings, string message) =>
@@ -56,6 +57,10 @@ public sealed class ModuleSettingsTests
     public sealed class Settings : IValidatableObject
     {
         public int Factor;
+
+        private Step? last;
+
+        public Step Last { get => last ?? throw new InvalidOperationException("not configured"); set => last = value; }
 
         public List<string> Zones { get; } = ["default"];
 
