@@ -7,7 +7,7 @@ namespace Analytics.Actors.Node.Modules.Assemblies;
 
 /// <summary>
 /// Finds the native libraries of a module for which the process uses another file. The runtime loads a library by its path, but the system's loader
-/// finds the dependencies of that library by name, and prefers one that is already loaded. No native library is ever unloaded.
+/// finds the dependencies and the unique symbols of that library by name, and prefers those that are already loaded. No native library is ever unloaded.
 /// </summary>
 internal sealed class NativeLibraries
 {
@@ -16,7 +16,7 @@ internal sealed class NativeLibraries
 
     private readonly List<string> files;
     private readonly ILookup<string, string> hashesByName;
-    private readonly ConcurrentDictionary<string, bool> dependencies = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, bool> foundByName = new(StringComparer.Ordinal);
 
     public NativeLibraries(IEnumerable<string> codeFiles)
     {
@@ -35,10 +35,31 @@ internal sealed class NativeLibraries
     }
 
     private bool IsOtherVersion(string name, string hash) =>
-        hashesByName.Contains(name) && !hashesByName[name].Contains(hash) && dependencies.GetOrAdd(name, IsDependency);
+        hashesByName.Contains(name) && !hashesByName[name].Contains(hash) && foundByName.GetOrAdd(name, IsFoundByName);
 
     // A library contains the names of those that it links to or opens.
-    private bool IsDependency(string name) => files.Exists(file => NameOf(file) != name && MayContain(file, Encoding.UTF8.GetBytes(name)));
+    private bool IsFoundByName(string name)
+    {
+        try
+        {
+            return files.Exists(file => NameOf(file) == name ? MayHaveUniqueSymbols(file) : Contains(file, Encoding.UTF8.GetBytes(name)));
+        }
+        catch (IOException)
+        {
+            // The copy has been deleted.
+            return true;
+        }
+    }
+
+    // g++ makes inline and constexpr data unique in the process, so a new library reads the constants of the old one. The linker then sets the GNU ABI.
+    private static bool MayHaveUniqueSymbols(string file)
+    {
+        const byte GnuAbi = 3;
+        var identification = new byte[8];
+        using var content = File.OpenHandle(file);
+        RandomAccess.Read(content, identification, 0);
+        return identification.AsSpan().StartsWith("\u007FELF"u8) && identification[^1] == GnuAbi;
+    }
 
     // A library is often present as libsolver.so and as libsolver.so.9, and either file satisfies a link to the second name.
     private static string NameOf(string file) => Path.GetFileName(file).TrimEnd([.. ".0123456789"]);
@@ -46,20 +67,12 @@ internal sealed class NativeLibraries
     // The folder for temporary files can be a link, which the system's list of loaded files has resolved.
     private static string KeyOf(string file) => file[Math.Max(0, file.IndexOf(PrivateFolder.Prefix, StringComparison.Ordinal))..];
 
-    private static bool MayContain(string file, byte[] text)
+    private static bool Contains(string file, byte[] text)
     {
         var chunk = new byte[CodeFiles.ChunkBytes];
-        try
-        {
-            using var content = File.OpenHandle(file);
-            for (var offset = 0L; RandomAccess.Read(content, chunk, offset) is > 0 and var count; offset += chunk.Length - text.Length)
-                if (chunk.AsSpan(0, count).IndexOf(text) >= 0) return true;
-            return false;
-        }
-        catch (IOException)
-        {
-            // The copy has been deleted.
-            return true;
-        }
+        using var content = File.OpenHandle(file);
+        for (var offset = 0L; RandomAccess.Read(content, chunk, offset) is > 0 and var count; offset += chunk.Length - text.Length)
+            if (chunk.AsSpan(0, count).IndexOf(text) >= 0) return true;
+        return false;
     }
 }
