@@ -26,7 +26,7 @@ internal sealed class LocalModules : IAsyncDisposable
 
     public IReadOnlyDictionary<string, IModule> ByName { get; }
 
-    /// <inheritdoc cref="ModuleLoader.CreateLog"/>
+    /// <inheritdoc cref="ModuleLoader.CreateLog(string)"/>
     public WorkerLog CreateLog(string module) => loader.CreateLog(module);
 
     /// <param name="error">Receives the modules' output and warnings.</param>
@@ -39,7 +39,7 @@ internal sealed class LocalModules : IAsyncDisposable
         var logging = LoggerFactory.Create(builder => builder.AddProvider(new PlainLog(error)));
         var loader = new ModuleLoader(
             code, limitsOf ?? (pool => code.WorkersOf(pool) with { Processes = 1, MemoryBytes = null }), logging.CreateLogger("modules"),
-            warn ?? error.WriteLine, TimeProvider.System) { Services = new ModuleServices(logging) };
+            warn ?? error.WriteLine, TimeProvider.System) { Services = new ModuleServices(logging), LimitsOutput = false };
         var catalog = ModuleCatalog.WithBuiltIns(pipeline.CodeTables);
         var modules = catalog.Names.ToDictionary(name => name, name => catalog.Find(name)!, StringComparer.Ordinal);
         foreach (var (name, module) in loader.Use(pipeline)) modules[name] = module;

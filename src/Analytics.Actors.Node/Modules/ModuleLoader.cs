@@ -40,6 +40,9 @@ internal sealed class ModuleLoader(
     /// <summary>True if C# code must survive in a child process before this process loads it.</summary>
     public bool Probes { get; init; }
 
+    /// <inheritdoc cref="WorkerLog.LimitsOutput"/>
+    public bool LimitsOutput { get; init; } = true;
+
     /// <summary>What the constructors of C# modules receive.</summary>
     public ModuleServices Services { get; init; } = ModuleServices.None;
 
@@ -80,7 +83,7 @@ internal sealed class ModuleLoader(
     }
 
     /// <summary>Creates the log of a module that an application or a test provides.</summary>
-    public WorkerLog CreateLog(string module) => new(module, logger, warn, time);
+    public WorkerLog CreateLog(string module) => CreateLog(module, warn);
 
     /// <summary>Checks that the modules of a pipeline can run on this node, by finding and loading their code.</summary>
     /// <param name="prepares">True if the pipeline is about to be applied. <see cref="Use"/> then runs the instances that have passed this check.</param>
@@ -170,6 +173,8 @@ internal sealed class ModuleLoader(
         RenewableModule instances => WithinLimit(instances.RetireAsync()),
         _ => Task.CompletedTask,
     };
+
+    private WorkerLog CreateLog(string module, Action<string> onWarning) => new(module, logger, onWarning, time) { LimitsOutput = LimitsOutput };
 
     // A call or the cleanup of a C# module may never end.
     private static Task<Task> WithinLimit(Task unloaded) => Task.WhenAny(unloaded, Task.Delay(DisposeLimit));
@@ -298,7 +303,7 @@ internal sealed class ModuleLoader(
         var (folder, file) = CodeFinder.FindFile(module.Code, code);
         var files = CodeFinder.FindDataFiles(module, file, code);
         var settings = CodeFinder.FillIn(module.Settings, code);
-        var (limits, log) = (limitsOf(module.Pool), new WorkerLog(module.Name, logger, onWarning, time));
+        var (limits, log) = (limitsOf(module.Pool), CreateLog(module.Name, onWarning));
         if (module.Code.Language == ModuleLanguage.Python)
         {
             if (IsWindows) throw new ModuleLoadException(WindowsAdvice);

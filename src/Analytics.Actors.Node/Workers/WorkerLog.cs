@@ -38,6 +38,9 @@ internal sealed class WorkerLog(string module, ILogger logger, Action<string> wa
     /// <summary>Receives the payload of each new loss, so that a worker process can pass it on.</summary>
     public Action<byte[]>? OnLoss { get; init; }
 
+    /// <summary>False to log every printed line. A command can end before the suppressed lines are counted.</summary>
+    public bool LimitsOutput { get; init; } = true;
+
     /// <summary>Describes the first unexpected exit of a process, or is null.</summary>
     public string? FirstDeath { get; private set; }
 
@@ -144,7 +147,8 @@ internal sealed class WorkerLog(string module, ILogger logger, Action<string> wa
         lock (gate)
         {
             RollPeriod();
-            if (++lines > MaxLines) return;
+            if (LimitsOutput) lines++;
+            if (lines > MaxLines) return;
         }
 
         if (station is null) logger.ModuleOutput(module, process, line);

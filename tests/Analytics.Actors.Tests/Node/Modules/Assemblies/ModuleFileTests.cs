@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
+using Analytics.Actors.Node.Modules.Assemblies;
 using Analytics.Actors.Tests.Core.Modules;
 using Analytics.Actors.Tests.Node.Hosting.Deployments;
 using Analytics.Actors.Tests.Node.Workers;
@@ -65,6 +66,37 @@ public sealed class ModuleFileTests
             await cluster.SwitchedAsync();
             return run.Output;
         }
+    }
+
+    [Fact]
+    public async Task A_library_with_unique_symbols_is_stale_although_nothing_links_to_it()
+    {
+        await using var folder = new ModuleFolder();
+        var code = Install<Priced>(folder.Root);
+        folder.Use(code: code);
+        foreach (var price in (int[])[1, 2])
+        {
+            // g++ declares a static constexpr member in this way.
+            var source = $$"""int price = {{price}}; asm(".type price, %gnu_unique_object"); int get_price(void) { return price; }""";
+            await CompileAsync(Path.Combine(folder.Root, "Own/bin"), "libprices.so", source);
+            (await folder.Loader.ReloadAsync("m")).ShouldBeNull();
+            var module = folder.Loader.Use(ModuleFolder.Pipeline(code: code))["m"];
+            (await module.CallAsync(JsonInput.Of("{}"), default)).Element()!.Value.GetProperty("price").GetInt32().ShouldBe(1);
+            StaleLibraries.Of(module).ShouldBe(price == 1 ? [] : ["libprices.so"]);
+        }
+    }
+
+    [Fact]
+    public async Task A_command_prints_every_line_of_a_module()
+    {
+        using var error = new StringWriter();
+        await using (var modules = LocalModules.Load(ModuleFolder.Pipeline(), new CodeOptions(), error, warn: _ => { }))
+        {
+            var log = modules.CreateLog("m");
+            for (var row = 0; row < 96; row++) log.Printed(0, $"row {row}", "S1");
+        }
+
+        error.ToString().ShouldContain("row 95");
     }
 
     [Theory]
@@ -146,6 +178,14 @@ public sealed class ModuleFileTests
     public sealed class Impatient
     {
         public object Call(ModuleInput input) => throw new TaskCanceledException("no response", new TimeoutException("of the client"));
+    }
+
+    public sealed class Priced
+    {
+        public object Call(ModuleInput input) => new { Price = get_price() };
+
+        [DllImport("prices")]
+        private static extern int get_price();
     }
 
     public sealed class Solver
