@@ -6,7 +6,7 @@ namespace Analytics.Actors.Core.Modules;
 
 /// <summary>
 /// Reads and writes a module's private state as a .NET object, with <see cref="JsonSerializer"/>. The state includes public fields, tuples,
-/// properties with a private setter, and collections without a setter.
+/// properties with a private setter, and objects and collections without a setter.
 /// </summary>
 public static class ModuleStateJson
 {
@@ -21,16 +21,7 @@ public static class ModuleStateJson
         where T : class
     {
         ArgumentNullException.ThrowIfNull(input);
-        if (input.State.IsEmpty) return null;
-        try
-        {
-            return (T?)Read(input.State.Span, typeof(T), options);
-        }
-        catch (EqualKeysException)
-        {
-            // The dictionary was stored without its comparer. It keeps all entries, and WithSerializedState warns until the module has merged them.
-            return JsonSerializer.Deserialize<T>(input.State.Span, options);
-        }
+        return input.State.IsEmpty ? null : (T?)Read(input.State.Span, typeof(T), options);
     }
 
     /// <summary>

@@ -1,15 +1,17 @@
 using System.Collections;
 using System.Reflection;
-using System.Text.Json;
+using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
 namespace Analytics.Actors.Core.Modules.States;
 
-/// <summary>Makes <see cref="JsonSerializer"/> read the members that it would write but skip when reading.</summary>
+/// <summary>Makes <see cref="System.Text.Json.JsonSerializer"/> read the members that it would write but skip when reading.</summary>
 internal static class RestorableMembers
 {
     public const BindingFlags Declared = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
+
+    private static readonly ConditionalWeakTable<object, object> WithEqualKeys = [];
 
     /// <summary>A contract modifier for private setters, auto-properties without a setter and read-only fields.</summary>
     /// <remarks>A collection is replaced instead of populated, because its initial elements would otherwise be added again with each read.</remarks>
@@ -48,6 +50,9 @@ internal static class RestorableMembers
     /// <summary>Returns the field itself, or the field of an auto-property. Returns null for any other property.</summary>
     public static FieldInfo? StorageOf(MemberInfo? member) =>
         member as FieldInfo ?? member?.DeclaringType!.GetField($"<{member.Name}>k__BackingField", Declared);
+
+    /// <summary>True for a dictionary that was read without the comparer of its member, because that comparer considers two keys equal.</summary>
+    public static bool HasEqualKeys(object collection) => WithEqualKeys.TryGetValue(collection, out _);
 
     /// <summary>Returns the comparer of a dictionary or a set, or null if it has none or compares as it does by default.</summary>
     public static object? CustomComparerOf(object? collection)
@@ -97,12 +102,11 @@ internal static class RestorableMembers
         {
             return copy?.Invoke(BindingFlags.DoNotWrapExceptions, null, [read, comparer], null) ?? read;
         }
-        catch (ArgumentException duplicate)
+        catch (ArgumentException)
         {
-            throw new EqualKeysException(duplicate);
+            // The entries were stored without the comparer, and none may be lost.
+            WithEqualKeys.Add(read, comparer);
+            return read;
         }
     }
 }
-
-/// <summary>A dictionary has two keys that the comparer of its member considers equal.</summary>
-internal sealed class EqualKeysException(Exception cause) : JsonException("has two keys that its comparer considers equal. Merge these entries", cause);

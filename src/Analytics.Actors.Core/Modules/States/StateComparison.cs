@@ -127,6 +127,7 @@ internal sealed class StateComparison(bool findsHarmless)
     {
         if (elements is null || restored is null) return null;
         if (AreEqualNumbers(elements, restored) is { } areEqual) return areEqual ? null : NotRestored;
+        if (RestorableMembers.HasEqualKeys(restored)) return new StateLoss("", "has two keys that its comparer considers equal. Merge these entries");
         if (RestorableMembers.CustomComparerOf(elements)?.GetType() != RestorableMembers.CustomComparerOf(restored)?.GetType())
             return new StateLoss("", "loses its comparer. Set the comparer in the initializer of a property, or normalize the keys");
         List<object?> before = [.. elements], after = [.. restored];

@@ -35,10 +35,6 @@ internal static class StateSerializer
         {
             return StateComparison.FindLoss(state, read());
         }
-        catch (EqualKeysException equalKeys)
-        {
-            return new StateLoss($"{equalKeys.Path?.TrimStart('$')}", equalKeys.Message);
-        }
         catch (Exception failure)
         {
             // The constructors and setters of the state can throw anything.

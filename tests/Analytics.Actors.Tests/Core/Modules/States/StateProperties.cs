@@ -96,7 +96,8 @@ public sealed class StateProperties
         Stored<WithRequiredField>("""{"Count":2}""").Count.ShouldBe(2);
         var state = Stored<InDictionary<int>>("""{"Items":{}}""");
         state.Items.Comparer.ShouldBe(StringComparer.OrdinalIgnoreCase);
-        var tags = Stored<Tags>("""{"Counts":{"ab":1,"AB":2}}""");
+        var tags = Stored<Tags>("""{"Counts":{"ab":1,"AB":2},"Calls":500}""");
+        tags.Calls.ShouldBe(500);
         tags.Counts.Values.ShouldBe([1, 2]);
         RoundTrip(tags).Loss.ShouldStartWith("state.Counts has two keys that its comparer considers equal");
     }
@@ -192,6 +193,8 @@ public sealed class StateProperties
 
     private sealed class Tags
     {
+        public int Calls { get; private set; }
+
         public Dictionary<string, int> Counts { get; set; } = new(StringComparer.OrdinalIgnoreCase);
     }
 
