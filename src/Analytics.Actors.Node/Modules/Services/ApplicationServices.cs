@@ -46,7 +46,15 @@ internal sealed record ApplicationServices(IServiceProvider Root, IReadOnlyList<
     {
         if (TypeNames.IsOfFramework(type) || !seen.Add(type)) return false;
         var parameters = type.GetConstructors().SelectMany(constructor => constructor.GetParameters());
-        return parameters.Any(parameter => NeedsScope(parameter) || (!RegistrationsOf(parameter).Any() && NeedsScope(parameter.ParameterType, seen)));
+        return parameters.Any(parameter => NeedsScope(parameter) || IsFilledFromScope(parameter));
+
+        bool IsFilledFromScope(ParameterInfo parameter)
+        {
+            var wanted = parameter.ParameterType;
+            if (RegistrationsOf(parameter).Any() || TypeNames.IsOfFramework(wanted)) return false;
+            var fitsScopedService = Registrations.Any(service => service.Lifetime != ServiceLifetime.Singleton && service.ServiceType.IsAssignableTo(wanted));
+            return fitsScopedService || NeedsScope(wanted, seen);
+        }
     }
 
     private IEnumerable<ServiceDescriptor> RegistrationsOf(ParameterInfo parameter)

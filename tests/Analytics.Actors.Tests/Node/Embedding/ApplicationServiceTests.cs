@@ -28,6 +28,7 @@ public sealed class ApplicationServiceTests
         ["transient"] = services => services.AddTransient<IModule, Raw>(),
         ["factory"] = services => services.AddScoped<IModule>(scope => new Raw(scope.GetRequiredService<Unit>())),
         ["transient factory"] = services => services.AddTransient<IModule>(scope => new Wrapper(new Raw(scope.GetRequiredService<Unit>()))),
+        ["interface"] = services => services.AddTransient(scope => PlainModule.From("m", new Borrower(scope.GetRequiredService<Unit>()))),
         ["plain"] = services => services.AddModule<Fee>("m"),
         ["service provider"] = services => services.AddModule<Locator>("m"),
         ["plain service"] = services => services.AddScoped<Fee>().AddModule<Fee>("m"),
@@ -172,7 +173,17 @@ public sealed class ApplicationServiceTests
         public double PerKw { get; set; }
     }
 
-    public sealed class Unit(ConcurrentQueue<Unit> used) : IDisposable
+    public interface IUnit
+    {
+        T Use<T>(T value);
+    }
+
+    public sealed class Borrower(IUnit unit)
+    {
+        public Reading Call(Reading input) => unit.Use(input);
+    }
+
+    public sealed class Unit(ConcurrentQueue<Unit> used) : IUnit, IDisposable
     {
         public bool IsDisposed { get; private set; }
 
