@@ -85,7 +85,7 @@ public sealed class PipelineRun
 
     /// <summary>
     /// Returns this run if it has no failed call and no dead letter, and if the pipeline declares the given modules. From then on, a query for a module
-    /// that is not declared or has no code throws <see cref="ArgumentException"/>.
+    /// that is not declared throws <see cref="ArgumentException"/>. So does a query for the calls or the results of a module without code.
     /// </summary>
     /// <exception cref="InvalidOperationException">Describes the first failure, and has the module's exception as its inner exception.</exception>
     public PipelineRun EnsureSuccess()

@@ -13,7 +13,8 @@ internal sealed class EnumNames(JsonNamingPolicy? policy = null) : JsonConverter
     {
         var type = value.GetType();
         if (type.IsDefined(typeof(FlagsAttribute), inherit: false)) return true;
-        return Enum.IsDefined(type, value) && !text.Contains(',', StringComparison.Ordinal);
+        var isList = text.Contains(',', StringComparison.Ordinal) && Enum.TryParse(type, text, ignoreCase: true, out _);
+        return Enum.IsDefined(type, value) && !isList;
     }
 
     public override bool CanConvert(Type typeToConvert) => typeToConvert.IsEnum && !typeToConvert.IsDefined(typeof(JsonConverterAttribute), inherit: false);

@@ -83,10 +83,12 @@ internal static class ResultSerializer
         if (contract.Kind is not (JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary)) return;
         var type = contract.Type;
         var isGroup = type.GetInterfaces().Append(type).Any(one => one.IsGenericType && one.GetGenericTypeDefinition() == typeof(IGrouping<,>));
-        var hasOwnData = type.GetMembers(BindingFlags.Instance | BindingFlags.Public)
-            .Any(member => !TypeNames.IsOfFramework(member.DeclaringType!) && RestorableMembers.StorageOf(member) is not null);
+        var hasOwnData = type.GetMembers(BindingFlags.Instance | BindingFlags.Public).Any(IsOwnData);
         if (isGroup || hasOwnData)
             contract.OnSerializing += _ => NoteLoss($"is of type {TypeNames.Of(type)}, of which only the elements are written. Use a record with a list");
+
+        static bool IsOwnData(MemberInfo member) => !TypeNames.IsOfFramework(member.DeclaringType!)
+            && RestorableMembers.StorageOf(member) is not null && !member.IsDefined(typeof(JsonIgnoreAttribute));
     }
 
     private static void WatchObject(JsonTypeInfo contract)

@@ -8,6 +8,7 @@ using System.Text.Json.Serialization.Metadata;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Modules.States;
+using Analytics.Actors.Node.Modules.Plain;
 using Analytics.Actors.Node.Workers.Output;
 
 namespace Analytics.Actors.Node.Modules.Services;
@@ -100,8 +101,10 @@ internal sealed class ModuleSettings(JsonSerializerOptions form)
     // A module with its own System.Text.Json has had its attributes ignored, so the name of the member stays valid beside [JsonPropertyName].
     private void MatchKeys(JsonNode? given, Type type, string path)
     {
+        type = Nullable.GetUnderlyingType(type) ?? type;
+        if (given is JsonValue && type.IsEnum) CheckEnum(given.ToString(), type, path);
         if (given is not (JsonObject or JsonArray)) return;
-        var contract = form.GetTypeInfo(Nullable.GetUnderlyingType(type) ?? type);
+        var contract = form.GetTypeInfo(type);
         if (contract.ElementType is { } element)
         {
             foreach (var inner in given as JsonArray ?? given.AsObject().Select(entry => entry.Value)) MatchKeys(inner, element, $"{path}[]");
@@ -118,6 +121,15 @@ internal sealed class ModuleSettings(JsonSerializerOptions form)
             if (isSkipped) ReportSkipped($"{path}.{key}", value, type);
             else if (property.CustomConverter is null) MatchKeys(value, property.PropertyType, $"{path}.{key}");
         }
+    }
+
+    // Existing pipelines keep their values, so these are warnings, and the enum's own converter stays unused.
+    private static void CheckEnum(string text, Type type, string path)
+    {
+        if (!Enum.TryParse(type, text, ignoreCase: true, out var member)) return;
+        var mayBeCode = type.IsDefined(typeof(JsonConverterAttribute), inherit: false) && long.TryParse(text, out _);
+        if (mayBeCode || !EnumNames.IsValid(member, text))
+            ModuleScope.Current?.Hint($"{path}: the value \"{text}\" is read as {member}. Write the name of one member of {type.Name}");
     }
 
     private static void Rename(JsonObject owner, string key, string name)

@@ -1,8 +1,11 @@
 using System.ComponentModel.DataAnnotations;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Modules.Services;
+using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Node.Workers.Output;
 using Analytics.Actors.Tests.Node.Modules.Plain;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 
 namespace Analytics.Actors.Tests.Node.Modules.Services;
@@ -30,6 +33,21 @@ public sealed class ModuleSettingsTests
     public void An_invalid_setting_is_rejected_with_its_path(string settings, string message) =>
         Should.Throw<ModuleLoadException>(() => Create<Configured>(settings)).Message.ShouldStartWith(message);
 
+    [Theory]
+    [InlineData("{'day':'friday','status':'idle'}", null)]
+    [InlineData("{'day':5}", null)]
+    [InlineData("{'day':42}", "is read as 42")]
+    [InlineData("{'day':'Monday, Tuesday'}", "is read as Wednesday")]
+    [InlineData("{'status':1}", "is read as Charging")]
+    public void An_enum_that_may_be_misread_is_a_warning(string settings, string? warning)
+    {
+        var log = new WorkerLog("m", NullLogger.Instance, _ => { }, TimeProvider.System);
+        using var scope = ModuleScope.Enter(log, station: null);
+        Create<Tuple<Schedule>>(settings);
+        if (warning is null) log.Hints.ShouldBeEmpty();
+        else log.Hints.ShouldHaveSingleItem().ShouldContain(warning);
+    }
+
     [Fact]
     public void An_unknown_service_is_named() =>
         Should.Throw<ModuleLoadException>(() => Create<Demanding>("{}")).Message.ShouldContain("\"IDisposable Database\"");
@@ -42,6 +60,8 @@ public sealed class ModuleSettingsTests
 
     public sealed record Configured(
         ILogger<Configured> Log, Settings Settings, IOptions<Settings> Options, HttpClient Http, IHttpClientFactory Clients, TimeProvider Time);
+
+    public sealed record Schedule(DayOfWeek? Day = null, InputBindingTests.Status? Status = null);
 
     public sealed record Demanding(IDisposable Database);
 
