@@ -94,6 +94,8 @@ internal sealed class DeployCommands
             if (hidden.Count > 0)
                 error.WriteLine(Visible($"Warning: Hidden files are not deployed: {string.Join(", ", hidden)}. "
                     + "If a module needs such a file, move the values to the module's \"settings\"."));
+            if (OutdatedBuilds.FindChanges(files) is [var changed, ..])
+                error.WriteLine(Visible($"Warning: {changed} has changed since the last build. To deploy the change, run \"dotnet build\" first."));
             // A dry run can rehearse new settings of the shipped modules.
             if (files.Count == 0 && !isDryRun)
                 throw new BadArgumentsException($"No module in {file} has code of its own. To apply the file, run \"analytics config apply\".");

@@ -112,6 +112,26 @@ public sealed class ModuleFileTests
         files.ShouldContain("data/runtimes/winter/hours.csv");
     }
 
+    [Theory]
+    [InlineData("Own/Own.cs", true)]
+    [InlineData("Own/data/factor.txt", true)]
+    [InlineData("Rates/Rates.cs", true)]
+    [InlineData("Own/notes.txt", false)]
+    [InlineData("Own.Tests/OwnTests.cs", false)]
+    public async Task A_deployment_finds_a_change_that_was_not_built(string changed, bool needsBuild)
+    {
+        await using var folder = new ModuleFolder();
+        string[] projects = ["Own/Own.csproj", "Own/Own.cs", "Own/data/factor.txt", "Rates/Rates.csproj", "Own.Tests/Own.Tests.csproj"];
+        foreach (var file in (string[])[.. projects, Assembly, "Own/bin/Rates.dll", "Own/bin/data/factor.txt"]) folder.Write(file, "1");
+        FindChanges().ShouldBeEmpty();
+        folder.Write(changed, "2");
+        File.SetLastWriteTimeUtc(Path.Combine(folder.Root, changed), DateTime.UtcNow.AddMinutes(1));
+        FindChanges().ShouldBe(needsBuild ? [changed] : []);
+
+        List<string> FindChanges() =>
+            OutdatedBuilds.FindChanges(DeployedFiles.Of(ModuleFolder.Pipeline(code: $"csharp:{Assembly}#Own"), new CodeOptions { Folders = [folder.Root] }));
+    }
+
     [Fact]
     public async Task A_pipeline_change_that_takes_a_field_from_a_running_class_is_refused()
     {
