@@ -15,6 +15,7 @@ internal sealed class PlainState
     private static readonly JsonSerializerOptions ExactCase = new(StateSerializer.Extend(null))
     {
         TypeInfoResolver = StateSerializer.Extend(null).TypeInfoResolver!.WithAddedModifier(SkipComputedProperties),
+        Converters = { new InstantConverter() },
     };
 
     private static readonly JsonSerializerOptions AnyCase = new(ExactCase) { PropertyNameCaseInsensitive = true };
@@ -129,5 +130,14 @@ internal sealed class PlainState
             throw new ModuleCallException($"the stored state{wrong.Path?.TrimStart('$')} does not fit {TypeNames.Of(Type)}. "
                 + "Restore the member's previous type, or run \"analytics modules reset-state\"");
         }
+    }
+
+    // After a member has changed its type, the serializer would give a stored local time the offset of the machine.
+    private sealed class InstantConverter : JsonConverter<DateTimeOffset>
+    {
+        public override DateTimeOffset Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            reader.GetDateTime().Kind == DateTimeKind.Unspecified ? throw new JsonException() : reader.GetDateTimeOffset();
+
+        public override void Write(Utf8JsonWriter writer, DateTimeOffset value, JsonSerializerOptions options) => writer.WriteStringValue(value);
     }
 }

@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Modules;
@@ -136,6 +137,17 @@ public sealed class PlainClassTests
     }
 
     [Fact]
+    public async Task A_stored_local_time_does_not_get_the_offset_of_the_machine()
+    {
+        const string Instants = "{'Last':'2025-11-04T05:00:00+01:00','Seen':{'2025-11-04T05:00:00+01:00':1}}";
+        var module = Logged(new Signature<Reading, Times, Reading>());
+        JsonNode.Parse((await module.CallAsync(Input("{'kw':1}", Instants), default)).State.Span)!.ToJsonString()
+            .ShouldBe(JsonNode.Parse(Quoted(Instants))!.ToJsonString());
+        var failure = await Should.ThrowAsync<ModuleCallException>(module.CallAsync(Input("{'kw':1}", "{'Last':'2025-11-04T05:00:00'}"), default).AsTask());
+        failure.Message.ShouldContain("state.Last does not fit");
+    }
+
+    [Fact]
     public async Task A_state_can_have_a_private_list_and_a_property_of_the_same_name()
     {
         var result = await Logged(new Encapsulated()).CallAsync(Input("{'kw':2}", "{'Values':[1],'values':[1]}"), default);
@@ -262,6 +274,13 @@ public sealed class PlainClassTests
     public record Command(double Kw);
 
     public sealed record Discharge(double Kw) : Command(Kw);
+
+    public sealed class Times
+    {
+        public DateTimeOffset? Last { get; set; }
+
+        public Dictionary<DateTimeOffset, int> Seen { get; } = [];
+    }
 
     public sealed class NamedSeries : List<double>
     {
