@@ -62,7 +62,7 @@ internal sealed record BoundMember(string Name, string? ExactName, ValueReader R
     /// <param name="cause">Why the field may be absent although its name is right.</param>
     public object? ForAbsent(IReadOnlyCollection<string> names, string? cause = null)
     {
-        if (!IsOptional) throw BindingException.Missing(Reader.Type, cause is null ? $"matches no field ({Alternatives(names)})" : $"is missing. {cause}");
+        if (!IsOptional) throw cause is null ? NoMatchIn(names) : BindingException.Missing(Reader.Type, $"is missing. {cause}");
         var mayBeMisspelled = !isNameChecked && (cause is null || NearestName.Find(UsualName, names) is not null);
         if (mayBeMisspelled)
         {
@@ -101,6 +101,14 @@ internal sealed record BoundMember(string Name, string? ExactName, ValueReader R
             wrong.Prepend($".{Name}");
             throw;
         }
+    }
+
+    // A nullable type would only hide a misspelled name.
+    private BindingException NoMatchIn(IReadOnlyCollection<string> names)
+    {
+        var problem = $"matches no field ({Alternatives(names)})";
+        var looksMisspelled = NearestName.Find(UsualName, names) is not null;
+        return looksMisspelled ? new BindingException($"{problem}. Check the name of the property") : BindingException.Missing(Reader.Type, problem);
     }
 
     private string Alternatives(IReadOnlyCollection<string> names)

@@ -66,7 +66,7 @@ public sealed class InputBindingTests
     [InlineData(typeof(DateOnly), "'2025-11-04 03:00:00'", "does not fit DateOnly")]
     [InlineData(typeof(TimeSpan), "'5'", "does not fit TimeSpan")]
     [InlineData(typeof(Dictionary<int, int>), "{'1':1,'01':2}", "no distinct int")]
-    [InlineData(typeof(Members[]), "[{'limt':1}]", ".Kw[].Limit matches no field (did you mean \"limt\"?)")]
+    [InlineData(typeof(Members[]), "[{'limt':1}]", ".Kw[].Limit matches no field (did you mean \"limt\"?). Check the name")]
     [InlineData(typeof(Holder<int>), "{'kW':1,'KW':2}", "Select one with [JsonPropertyName]")]
     [InlineData(typeof(Names), "{'all':['a',null]}", ".Kw.All[] is missing")]
     public async Task A_value_that_does_not_fit_fails_the_call(Type type, string value, string message) =>
