@@ -14,7 +14,7 @@ internal sealed class OpenBatch
 internal static class BatchCheck
 {
     /// <summary>Returns the faults that the upload has on its own: missing fields, and counts that do not match its lists.</summary>
-    public static IReadOnlyList<string> CheckFormat(Upload upload, string? moduleOfTopic, bool isLegacy)
+    public static IReadOnlyList<string> CheckFormat(DemoUpload upload, string? moduleOfTopic, bool isLegacy)
     {
         var faults = new List<string>();
         if (moduleOfTopic is not null && upload.Module != moduleOfTopic) faults.Add("an upload's module does not match its topic");
@@ -31,7 +31,7 @@ internal static class BatchCheck
     /// <param name="upload">An upload that has passed <see cref="CheckFormat"/>.</param>
     /// <param name="expected">The stations in the batch's record.</param>
     /// <param name="before">The state after the earlier revisions, or null for the first revision.</param>
-    public static IReadOnlyList<string> InBatch(Upload upload, IReadOnlyCollection<string> expected, OpenBatch? before)
+    public static IReadOnlyList<string> InBatch(DemoUpload upload, IReadOnlyCollection<string> expected, OpenBatch? before)
     {
         var faults = new List<string>();
         var revision = upload.Revision!.Value;
@@ -53,7 +53,7 @@ internal static class BatchCheck
     }
 
     /// <summary>Returns the batch's state after an upload, or null if every station is accounted for.</summary>
-    public static OpenBatch? After(Upload upload, OpenBatch? before, long readMs)
+    public static OpenBatch? After(DemoUpload upload, OpenBatch? before, long readMs)
     {
         var open = before ?? new OpenBatch();
         open.Revision = upload.Revision!.Value;

@@ -37,7 +37,7 @@ internal sealed class DemoLedger
     private readonly Dictionary<DeadLetterKey, int> deadLettersRead = [];
     private readonly Dictionary<(string Store, int Shard, string Topic, int Partition), long> sequences = [];
     private readonly Dictionary<(int Module, string BatchId), OpenBatch> openBatches = [];
-    private readonly Dictionary<string, List<(Upload Upload, LedgerModule Module, long ReadMs)>> waiting = [];
+    private readonly Dictionary<string, List<(DemoUpload Upload, LedgerModule Module, long ReadMs)>> waiting = [];
     private readonly Dictionary<string, (long Count, List<string> Examples)> faults = [];
     private readonly SortedDictionary<string, long> badRecords = [];
     private readonly List<string> produceFailures = [];
@@ -201,7 +201,7 @@ internal sealed class DemoLedger
                 return;
             }
 
-            var (upload, fault) = Upload.Read(record.Value);
+            var (upload, fault) = DemoUpload.Read(record.Value);
             if (upload is null)
             {
                 Fault(fault!, place);
@@ -520,7 +520,7 @@ internal sealed class DemoLedger
     }
 
     /// <summary>Checks an upload against its batch. Returns false if the record that opened the batch is not known yet.</summary>
-    private bool Check(Upload upload, LedgerModule module, long readMs)
+    private bool Check(DemoUpload upload, LedgerModule module, long readMs)
     {
         var batchId = upload.BatchId!;
         var colon = batchId.IndexOf(':', StringComparison.Ordinal);
@@ -571,7 +571,7 @@ internal sealed class DemoLedger
     }
 
     private void Settle(
-        Upload upload, LedgerModule module, string topic, IReadOnlyList<string> named, ref AcknowledgedRecord record, long readMs,
+        DemoUpload upload, LedgerModule module, string topic, IReadOnlyList<string> named, ref AcknowledgedRecord record, long readMs,
         bool isChained)
     {
         var batchId = upload.BatchId!;
@@ -605,7 +605,7 @@ internal sealed class DemoLedger
         Measure(upload, module, topic, named, record, readMs, isChained);
     }
 
-    private void Measure(Upload upload, LedgerModule module, string topic, IReadOnlyList<string> named, AcknowledgedRecord record,
+    private void Measure(DemoUpload upload, LedgerModule module, string topic, IReadOnlyList<string> named, AcknowledgedRecord record,
         long readMs, bool isChained)
     {
         var startMs = record.AckMs;

@@ -142,7 +142,7 @@ internal static class LedgerCanary
     {
         var json = JsonNode.Parse(sample.Value)!.AsObject();
         alter(json);
-        var (upload, fault) = Upload.Read(System.Text.Encoding.UTF8.GetBytes(json.ToJsonString()));
+        var (upload, fault) = DemoUpload.Read(System.Text.Encoding.UTF8.GetBytes(json.ToJsonString()));
         if (upload is null || fault is not null) return 1;
         var alone = BatchCheck.CheckFormat(upload, sample.Module, sample.IsLegacy);
         return alone.Count > 0 ? alone.Count : BatchCheck.InBatch(upload, sample.Stations, before).Count;

@@ -8,7 +8,7 @@ namespace Analytics.Actors.Tool.Demo.Verification;
 internal sealed record UploadRecord(string Topic, int Partition, long Offset, string? Origin, ReadOnlyMemory<byte> Value, long ReadMs);
 
 /// <summary>The parsed fields of an upload. Absent fields are null.</summary>
-internal sealed record Upload
+internal sealed record DemoUpload
 {
     public string? BatchId { get; init; }
     public string? Module { get; init; }
@@ -26,7 +26,7 @@ internal sealed record Upload
     /// <summary>
     /// Parses either upload format: <c>stations</c>, or the legacy <c>results</c>. Returns a fault if the value is neither.
     /// </summary>
-    public static (Upload? Upload, string? Fault) Read(ReadOnlyMemory<byte> value)
+    public static (DemoUpload? Upload, string? Fault) Read(ReadOnlyMemory<byte> value)
     {
         try
         {
@@ -39,13 +39,13 @@ internal sealed record Upload
         }
     }
 
-    private static (Upload? Upload, string? Fault) Read(JsonElement json)
+    private static (DemoUpload? Upload, string? Fault) Read(JsonElement json)
     {
         if (json.ValueKind != JsonValueKind.Object) return (null, "an upload is not a JSON object");
         var results = Field("stations", "results");
         var stations = StationsOf(results);
         if (results.ValueKind != JsonValueKind.Undefined && stations is null) return (null, "an upload has a result without station_id");
-        return (new Upload
+        return (new DemoUpload
         {
             BatchId = Text(Field("batch_id")),
             Module = Text(Field("module")),
