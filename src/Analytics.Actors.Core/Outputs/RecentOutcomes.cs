@@ -44,8 +44,17 @@ internal sealed class RecentOutcomes
     public IReadOnlyList<RecentOutcome> Of(string station, int most)
     {
         var seen = new HashSet<string>(StringComparer.Ordinal);
-        return NewestFirst().Where(held => held.Outcome.Station == station).Where((held, index) => seen.Add(held.Outcome.Module) || index < most)
-            .Select(held => held.Whole).ToList();
+        List<RecentOutcome> found = [];
+        // Each question to a passivated or unknown station scans the ring on the shard's thread, so the loop copies only the matches.
+        for (var number = added - 1; number >= Math.Max(0, added - Capacity); number--)
+        {
+            ref readonly var held = ref At(number);
+            if (held.Outcome.Station != station) continue;
+            var isLatestOfModule = seen.Add(held.Outcome.Module);
+            if (isLatestOfModule || found.Count < most) found.Add(held.Whole);
+        }
+
+        return found;
     }
 
     private ref Held At(long number) => ref (blocks[number % Capacity / BlockLength] ??= new Held[BlockLength])[number % BlockLength];
@@ -65,7 +74,7 @@ internal sealed class RecentOutcomes
             Outcome = Ascii.FromUtf16(outcome.BatchId, batchId, out length) == OperationStatus.Done ? outcome with { BatchId = "" } : outcome;
 
         /// <summary>The outcome. Its batch id is empty if the id is stored inline.</summary>
-        public RecentOutcome Outcome { get; }
+        public readonly RecentOutcome Outcome;
 
         public RecentOutcome Whole => Outcome.BatchId.Length > 0 ? Outcome : Outcome with { BatchId = Encoding.ASCII.GetString(batchId[..length]) };
     }

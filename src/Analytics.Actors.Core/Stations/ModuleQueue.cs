@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Windows;
 
@@ -41,6 +42,9 @@ internal sealed class ModuleQueue(string module) : INamed
 
     /// <summary>The module's latest result if no window stores it. It is used only for diagnostics.</summary>
     public ReadOnlyMemory<byte> LastResult { get; set; }
+
+    /// <summary>Null if no call has ended since the station was loaded. Only the answers to questions use it.</summary>
+    public EndedCall? LastCall { get; set; }
 
     public int Count => ready.Count + WaitingCount + (Running is null ? 0 : 1);
 

@@ -502,13 +502,14 @@ internal struct StationCalls
     {
         station.Context.Calls.Remove(trigger);
         // A result that is too large to send is reported as an error, so it must leave the state unchanged too.
-        if (outcome is { Kind: CallOutcomeKind.Result or CallOutcomeKind.Nothing, State.IsEmpty: false }
-            && !station.Context.Outcomes.IsTooLarge(outcome.Json))
+        var isTooLarge = station.Context.Outcomes.IsTooLarge(outcome.Json);
+        if (outcome is { Kind: CallOutcomeKind.Result or CallOutcomeKind.Nothing, State.IsEmpty: false } && !isTooLarge)
             ModuleStates.Store(station, module.Name, outcome.State.Span, nowMs);
         if (module.Forecast is not null && outcome.Kind == CallOutcomeKind.Result)
             StationForecast.Add(station, module, trigger, outcome, nowMs);
         var alone = CallOutcomes.Report(station, module, trigger, outcome, nowMs);
         var failure = FailedCalls.Record(station, module, trigger, outcome, isAborted, nowMs);
+        if (queues.TryGetValue(module.Name, out var queue)) queue.LastCall = EndedCall.Of(outcome, isTooLarge, nowMs);
         if (station.Context.OutputOf(module) is not { } output)
         {
             if (outcome.Kind == CallOutcomeKind.Result) Of(module.Name).LastResult = outcome.Json;
