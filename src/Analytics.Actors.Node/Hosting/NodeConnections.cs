@@ -7,6 +7,7 @@ using Analytics.Actors.Node.Hosting.Consuming;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.LogEvents;
 using Analytics.Actors.Node.Membership;
+using Analytics.Actors.Node.Membership.Questions;
 using Microsoft.Extensions.Logging;
 
 namespace Analytics.Actors.Node.Hosting;
@@ -22,7 +23,7 @@ internal sealed class NodeConnections
 
     /// <param name="identity">What the node publishes about itself in the store.</param>
     /// <param name="isRunning">Whether startup has finished. Only then do silent brokers make the node give up its shards.</param>
-    public NodeConnections(NodeContext context, StoreIdentity store, NodeIdentity identity, Func<bool> isRunning)
+    public NodeConnections(NodeContext context, StoreIdentity store, NodeIdentity identity, Func<bool> isRunning, QuestionHandler questions)
     {
         var options = context.Options;
         var dependencies = context.Dependencies;
@@ -33,7 +34,7 @@ internal sealed class NodeConnections
         var member = new ClusterSystemSettings(
             TransportSetup.Of(options, Registrar.IsTrustedAsync), options.Roles.Names, options.Shards, options.StopDeadline,
             Registrar.Store,
-            dependencies.Logging, dependencies.Akka, dependencies.MembershipTime, dependencies.Application?.Root);
+            dependencies.Logging, dependencies.Akka, dependencies.MembershipTime, dependencies.Application?.Root) { Questions = questions };
         // Created after the certificates have been read, so that an unreadable certificate does not leave a Kafka client open.
         Lookup = new PositionLookup(dependencies.Kafka, ShardSettings.PositionsGroupOf(options.Group), context.KafkaLog);
         Brokers = new BrokerProbe(Lookup, $"{options.Group}.dead-letters", dependencies.Time);

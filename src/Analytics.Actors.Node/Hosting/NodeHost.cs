@@ -7,6 +7,7 @@ using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.LogEvents;
 using Analytics.Actors.Node.Membership;
+using Analytics.Actors.Node.Membership.Questions;
 
 namespace Analytics.Actors.Node.Hosting;
 
@@ -53,6 +54,9 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
 
     /// <summary>Returns why the starting node must not take shards yet, or null if it may.</summary>
     public Func<CancellationToken, Task<string?>>? CheckAdmission { get; set; }
+
+    /// <summary>Receives the questions to the stations of this node's shards. Set it before startup.</summary>
+    public QuestionHandler Questions { get; set; } = (_, _) => { };
 
     /// <summary>
     /// Completes when the process should exit without a signal: an operator asked the node to leave, it was declared down, or its loop
@@ -132,7 +136,7 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
             options.NodeId, ProductVersion.Text, options.Roles.Names, StartedAt,
             () => NodeRoles.AddressOf(options.Advertise, ListeningAt), SampleAsync);
         // The node joins its cluster in the background while the second phase runs.
-        var connected = connections = new NodeConnections(Context, store, identity, () => running is not null);
+        var connected = connections = new NodeConnections(Context, store, identity, () => running is not null, Questions);
         _ = connected.Registrar.Dismissed.ContinueWith(
             dismissed => End(new ShutdownReason(true, dismissed.Result)), CancellationToken.None,
             TaskContinuationOptions.OnlyOnRanToCompletion,

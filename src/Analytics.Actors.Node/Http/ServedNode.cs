@@ -3,6 +3,7 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Http.Fleet;
 using Analytics.Actors.Node.Http.Peers;
+using Analytics.Actors.Node.Http.Stations;
 using Analytics.Actors.Node.Modules.Services;
 using Analytics.Actors.Storage;
 using Microsoft.Extensions.Logging;
@@ -17,6 +18,7 @@ internal sealed class ServedNode : IAsyncDisposable
 
     private readonly CheckpointStore store;
     private readonly NodeServer? server;
+    private readonly QuestionQueue questions;
     private readonly ILoggerFactory logging;
     private FleetNotifier? notifier;
 
@@ -31,6 +33,8 @@ internal sealed class ServedNode : IAsyncDisposable
         store = plan.Options.Store.Connect();
         Host = new NodeHost(plan.Options, plan.Dependencies(store, logging, modules) with { Akka = akka, Application = application });
         Host.CheckAdmission = new ModuleAdmission(new NodeFacade(Host), Host.Context.Logger).CheckAsync;
+        questions = new QuestionQueue(new NodeFacade(Host), store, TimeProvider.System);
+        Host.Questions = questions.Accept;
         server = isServed ? new NodeServer(Host, logging) : null;
     }
 
@@ -51,6 +55,7 @@ internal sealed class ServedNode : IAsyncDisposable
         if (Interlocked.Exchange(ref notifier, null) is { } running) await running.DisposeAsync().ConfigureAwait(false);
         if (server is not null) await server.DisposeAsync().ConfigureAwait(false);
         await Host.DisposeAsync().ConfigureAwait(false);
+        questions.Close();
         await Task.WhenAny(store.DisposeAsync().AsTask(), Task.Delay(CloseLimit)).ConfigureAwait(false);
     }
 }

@@ -16,7 +16,7 @@ internal sealed partial class ClusterLog : LoggerFactoryLogger
         if (!Connections().IsMatch(log.LogSource) && !Waiting().IsMatch(log.Message.ToString() ?? "")) base.Log(log, path);
     }
 
-    [GeneratedRegex("remoting|endpointManager|/transports/|joinSeedNodeProcess|Remote")]
+    [GeneratedRegex("remoting|endpointManager|/transports/|joinSeedNodeProcess|Remote|shardsProxy")]
     private static partial Regex Connections();
 
     [GeneratedRegex("Requested shard homes|Trying to register to coordinator|Coordinated shutdown phase|Graceful shutdown of shard region|shards: Queried")]

@@ -90,6 +90,9 @@ internal sealed class ClusterMembership : IAsyncDisposable
     /// <summary>The cluster as this node sees it, or null while the node is not a member.</summary>
     public Cluster? Cluster => registrar.Member.Cluster.Length > 0 ? current?.Cluster : null;
 
+    /// <summary>The present incarnation of this node, which may still be joining. Null between two incarnations.</summary>
+    public ClusterSystem? Current => current;
+
     /// <summary>All members as this node sees them. Empty while the node is not a member.</summary>
     public IReadOnlyList<MemberView> Members => Cluster is { } cluster ? MemberView.Of(cluster) : [];
 

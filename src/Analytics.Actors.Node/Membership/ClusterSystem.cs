@@ -13,6 +13,7 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Node.LogEvents;
+using Analytics.Actors.Node.Membership.Questions;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -28,7 +29,11 @@ namespace Analytics.Actors.Node.Membership;
 /// <param name="Application">The services of the application that embeds the node.</param>
 internal sealed record ClusterSystemSettings(
     TransportSetup Transport, IReadOnlyList<string> Roles, int Shards, TimeSpan HandOffLimit, IMembershipStore Store, ILoggerFactory Logging,
-    Action<AkkaConfigurationBuilder>? Extend, TimeProvider Time, IServiceProvider? Application = null);
+    Action<AkkaConfigurationBuilder>? Extend, TimeProvider Time, IServiceProvider? Application = null)
+{
+    /// <summary>Receives the questions to the stations of this node's shards.</summary>
+    public QuestionHandler Questions { get; init; } = (_, _) => { };
+}
 
 /// <summary>
 /// One incarnation of this node as a cluster member: an actor system with remoting, cluster membership and a shard region. A removed incarnation can
@@ -124,6 +129,7 @@ internal sealed class ClusterSystem : IAsyncDisposable
         });
         builder.AddHocon(NodeTransport.Hocon, HoconAddMode.Prepend);
         builder.AddHocon(ShardSerializer.Hocon, HoconAddMode.Prepend);
+        builder.AddHocon(QuestionSerializer.Hocon, HoconAddMode.Prepend);
         builder.AddSetup(settings.Transport);
         builder.AddSetup(new TimeSetup(settings.Time));
         builder.WithClustering(new ClusterOptions
@@ -144,13 +150,16 @@ internal sealed class ClusterSystem : IAsyncDisposable
         var region = await ClusterSharding.Get(system).StartAsync(
             Type,
             // Props from a constructor expression would compile the arguments again for each shard.
-            entity => Props.Create<ShardEntity>(new ShardId(int.Parse(entity, CultureInfo.InvariantCulture)), owned),
+            entity => Props.Create<ShardEntity>(new ShardId(int.Parse(entity, CultureInfo.InvariantCulture)), owned, settings.Questions),
             ClusterShardingSettings.Create(system).WithRole(ShardRole),
-            new ShardIdExtractor(),
+            new ShardIdExtractor(settings.Shards),
             new ShardAllocation(settings.Shards),
             ShardEntity.HandOff.Instance).ConfigureAwait(false);
         shards = new Shards(region, owned);
     }
+
+    /// <summary>Starts a proxy that sends messages to the shards from a node with any role. Its buffer is separate from that of the shard region.</summary>
+    public Task<IActorRef> StartProxyAsync() => ClusterSharding.Get(system).StartProxyAsync(Type, ShardRole, new ShardIdExtractor(settings.Shards));
 
     /// <summary>
     /// Requests the start of every shard if this node is the role leader. An unallocated shard is allocated and started, and a running shard ignores the
@@ -165,7 +174,7 @@ internal sealed class ClusterSystem : IAsyncDisposable
         // All shards run here already. Without this check, a sole node would send requests to itself forever.
         if (own.Owned.Count == settings.Shards) return true;
         for (var shard = 0; shard < settings.Shards; shard++)
-            own.Region.Tell(new ShardRegion.StartEntity(shard.ToString(CultureInfo.InvariantCulture)), ActorRefs.NoSender);
+            own.Region.Tell(new ShardRegion.StartEntity(ShardIdExtractor.IdOf(shard)), ActorRefs.NoSender);
         return true;
     }
 
@@ -192,7 +201,7 @@ internal sealed class ClusterSystem : IAsyncDisposable
     /// <summary>Returns whether this node runs the shard, according to the shard coordinator. Throws if the coordinator does not respond in time.</summary>
     public async Task<bool> RunsAsync(ShardId shard, TimeSpan limit) =>
         (await PlacedAsync(limit).ConfigureAwait(false)).TryGetValue(Cluster.SelfAddress, out var region)
-        && region.Stats.ContainsKey(shard.Value.ToString(CultureInfo.InvariantCulture));
+        && region.Stats.ContainsKey(ShardIdExtractor.IdOf(shard.Value));
 
     private async Task<IReadOnlyDictionary<Address, ShardRegionStats>> PlacedAsync(TimeSpan limit) => shards is { } own
         ? (await own.Region.Ask<ClusterShardingStats>(new GetClusterShardingStats(limit), limit).ConfigureAwait(false)).Regions

@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Cluster.Sharding;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Node.Membership.Questions;
 
 namespace Analytics.Actors.Node.Membership;
 
@@ -16,12 +17,13 @@ internal sealed class ShardEntity : ReceiveActor
     private readonly IShardOwner owner;
     private bool isReleased;
 
-    public ShardEntity(ShardId shard, IShardOwner owner)
+    public ShardEntity(ShardId shard, IShardOwner owner, QuestionHandler answer)
     {
         this.shard = shard;
         this.owner = owner;
         Receive<HandOff>(_ => owner.ReleaseAsync(shard).PipeTo(Self, success: () => Released.Instance, failure: _ => PoisonPill.Instance));
         Receive<ShardMessage>(owner.Deliver);
+        Receive<Question>(question => answer(question, Sender));
         Receive<Released>(_ =>
         {
             isReleased = true;
@@ -50,13 +52,23 @@ internal sealed class ShardEntity : ReceiveActor
 }
 
 /// <summary>The message extractor that maps each shard to one entity with the same number. Akka's own messages carry their ids themselves.</summary>
-internal sealed class ShardIdExtractor : IMessageExtractor
+internal sealed class ShardIdExtractor(int shards) : IMessageExtractor
 {
-    public string? EntityId(object message) => message is ShardMessage shardMessage ? shardMessage.To.ToString(CultureInfo.InvariantCulture) : null;
+    private readonly HashSet<string> ids = [.. Enumerable.Range(0, shards).Select(IdOf)];
+
+    public static string IdOf(int shard) => shard.ToString(CultureInfo.InvariantCulture);
+
+    public string? EntityId(object message) => message switch
+    {
+        ShardMessage shardMessage => IdOf(shardMessage.To),
+        Question question => IdOf(question.Shard),
+        _ => null,
+    };
 
     public object? EntityMessage(object message) => message;
 
     public string? ShardId(object message) => EntityId(message);
 
-    public string ShardId(string entityId, object? messageHint = null) => entityId;
+    // An envelope can name any entity, such as a station. The region drops a message whose shard id is empty.
+    public string ShardId(string entityId, object? messageHint = null) => ids.Contains(entityId) ? entityId : "";
 }

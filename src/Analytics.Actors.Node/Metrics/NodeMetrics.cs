@@ -139,6 +139,7 @@ internal sealed class NodeMetrics : IDisposable
         Forecasts = new ForecastMetrics(meter);
         Guns = new GunMetrics(meter);
         History = new HistoryMetrics(meter);
+        Questions = new QuestionMetrics(meter);
         Notifications = new NotificationMetrics(meter);
         Executors = new ExecutorMetrics(meter);
         Modules = new ModuleMetrics(meter);
@@ -171,6 +172,8 @@ internal sealed class NodeMetrics : IDisposable
     public GunMetrics Guns { get; }
 
     public HistoryMetrics History { get; }
+
+    public QuestionMetrics Questions { get; }
 
     public NotificationMetrics Notifications { get; }
 

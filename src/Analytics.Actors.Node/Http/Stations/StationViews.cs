@@ -64,6 +64,9 @@ internal sealed record CapturedStation(
     /// <summary>The latest results that no window holds, since the current owner took over the shard.</summary>
     public IReadOnlyList<(string Module, ReadOnlyMemory<byte> Json)> Results { get; init; } = [];
 
+    /// <summary>The last call of each module since the station was loaded.</summary>
+    public IReadOnlyList<(string Module, EndedCall Call)> LastCalls { get; init; } = [];
+
     /// <summary>The private states of the station's modules.</summary>
     public IReadOnlyList<ModuleState> States { get; init; } = [];
 
@@ -158,11 +161,15 @@ internal static class StationViews
     }
 
     /// <summary>Captures a station that is in memory. Runs on the thread of the shard's executor.</summary>
-    public static CapturedStation? Capture(Shard? shard, string id)
+    public static CapturedStation? Capture(Shard? shard, string id) =>
+        CaptureState(shard, id) is { } station ? station with { Recent = shard!.Outputs.Recent.Of(id, OutcomesShown) } : null;
+
+    /// <summary>Like <see cref="Capture(Shard, string)"/>, but without the recent outcomes, whose search takes most of the time.</summary>
+    public static CapturedStation? CaptureState(Shard? shard, string id)
     {
         if (shard is null || !shard.Stations.TryGetValue(id, out var station) || station.IsEmpty) return null;
         return new CapturedStation(
-            id, shard.Id, shard.Epoch, true, station.IsPaused, OpenCall.Of(station.Calls.Queues), shard.Outputs.Recent.Of(id, OutcomesShown),
+            id, shard.Id, shard.Epoch, true, station.IsPaused, OpenCall.Of(station.Calls.Queues), [],
             [.. station.Windows.All.Values.Select(Capture)], Globals(shard))
         {
             IsDeviceOnly = station.IsDeviceOnly,
@@ -171,6 +178,7 @@ internal static class StationViews
             Scores = ScoresOf(station.Forecasts),
             States = [.. station.States?.All ?? []],
             Results = [.. station.Calls.Queues.Values.Where(queue => !queue.LastResult.IsEmpty).Select(queue => (queue.Name, queue.LastResult))],
+            LastCalls = [.. station.Calls.Queues.Values.Where(queue => queue.LastCall is not null).Select(queue => (queue.Name, queue.LastCall!.Value))],
         };
     }
 

@@ -3,6 +3,7 @@ using Akka.TestKit.Xunit2;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Node.Membership;
+using Analytics.Actors.Node.Membership.Questions;
 
 namespace Analytics.Actors.Tests.Node.Membership;
 
@@ -16,7 +17,7 @@ public class ShardEntityTests() : TestKit("akka.test.single-expect-default = 60s
     public void The_entity_takes_over_its_shard_at_start_and_stops_only_after_the_release()
     {
         var owner = new Owner(TestActor);
-        var entity = Watch(Sys.ActorOf(Props.Create(() => new ShardEntity(Shard, owner))));
+        var entity = Watch(Sys.ActorOf(Props.Create(() => new ShardEntity(Shard, owner, Answer))));
         ExpectMsg("assigned 3");
 
         entity.Tell(ShardEntity.HandOff.Instance);
@@ -27,7 +28,7 @@ public class ShardEntityTests() : TestKit("akka.test.single-expect-default = 60s
 
         owner.Released.SetResult();
         ExpectTerminated(entity);
-        Sys.ActorOf(Props.Create(() => new ShardEntity(new ShardId(4), owner)));
+        Sys.ActorOf(Props.Create(() => new ShardEntity(new ShardId(4), owner, Answer)));
         ExpectMsg<string>().ShouldBe("assigned 4", "a shard that was released is not lost as well");
     }
 
@@ -35,7 +36,7 @@ public class ShardEntityTests() : TestKit("akka.test.single-expect-default = 60s
     public void A_failed_release_does_not_block_the_handoff()
     {
         var owner = new Owner(TestActor);
-        var entity = Watch(Sys.ActorOf(Props.Create(() => new ShardEntity(Shard, owner))));
+        var entity = Watch(Sys.ActorOf(Props.Create(() => new ShardEntity(Shard, owner, Answer))));
         ExpectMsg("assigned 3");
         entity.Tell(ShardEntity.HandOff.Instance);
         ExpectMsg("releasing 3");
@@ -47,11 +48,22 @@ public class ShardEntityTests() : TestKit("akka.test.single-expect-default = 60s
     [Fact]
     public void An_entity_that_stops_without_a_handoff_reports_its_shard_as_lost()
     {
-        var entity = Sys.ActorOf(Props.Create(() => new ShardEntity(Shard, new Owner(TestActor))));
+        var entity = Sys.ActorOf(Props.Create(() => new ShardEntity(Shard, new Owner(TestActor), Answer)));
         ExpectMsg("assigned 3");
         Sys.Stop(entity);
         ExpectMsg("lost 3");
     }
+
+    [Fact]
+    public void A_question_reaches_the_handler_with_its_asker()
+    {
+        var entity = Sys.ActorOf(Props.Create(() => new ShardEntity(Shard, new Owner(ActorRefs.Nobody), Answer)));
+        var asker = CreateTestProbe();
+        entity.Tell(new Question { Number = 7 }, asker);
+        asker.ExpectMsg<Answer>().Number.ShouldBe(7);
+    }
+
+    private static QuestionHandler Answer => (question, asker) => asker.Tell(new Answer { Number = question.Number }, ActorRefs.NoSender);
 
     private sealed class Owner(IActorRef test) : IShardOwner
     {

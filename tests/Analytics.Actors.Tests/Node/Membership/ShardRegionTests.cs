@@ -8,6 +8,7 @@ using Akka.TestKit.Xunit2;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Node.Membership;
+using Analytics.Actors.Node.Membership.Questions;
 
 namespace Analytics.Actors.Tests.Node.Membership;
 
@@ -29,12 +30,7 @@ public class ShardRegionTests() : TestKit(Configuration)
     [Fact]
     public async Task A_region_starts_every_requested_shard_and_releases_each_at_shutdown()
     {
-        var cluster = Cluster.Get(Sys);
-        await cluster.JoinAsync(cluster.SelfAddress);
-        var owner = new Owner(TestActor);
-        var region = await ClusterSharding.Get(Sys).StartAsync(
-            "shards", entity => Props.Create(() => new ShardEntity(new ShardId(int.Parse(entity, CultureInfo.InvariantCulture)), owner)),
-            ClusterShardingSettings.Create(Sys), new ShardIdExtractor(), new ShardAllocation(Shards), ShardEntity.HandOff.Instance);
+        var region = await StartRegionAsync();
         for (var shard = 0; shard < Shards; shard++) region.Tell(new ShardRegion.StartEntity(shard.ToString(CultureInfo.InvariantCulture)), ActorRefs.NoSender);
         (await ReceivedAsync()).ShouldBe(Enumerable.Range(0, Shards).Select(shard => $"assigned {shard}"));
 
@@ -42,6 +38,27 @@ public class ShardRegionTests() : TestKit(Configuration)
         region.Tell(GracefulShutdown.Instance);
         (await ReceivedAsync()).ShouldBe(Enumerable.Range(0, Shards).Select(shard => $"released {shard}"));
         await ExpectTerminatedAsync(region, Waiting.Timeout);
+    }
+
+    [Fact]
+    public async Task A_message_to_a_station_id_creates_no_shard()
+    {
+        var region = await StartRegionAsync();
+        foreach (var id in new[] { "S1", "4403001", "5", "-1", "01", "3" }) region.Tell(new ShardingEnvelope(id, "hello"), ActorRefs.NoSender);
+        await ExpectMsgAsync("assigned 3", Waiting.Timeout);
+        var state = await region.Ask<CurrentShardRegionState>(GetShardRegionState.Instance, Waiting.Timeout);
+        state.Shards.Select(shard => shard.ShardId).ShouldBe(["3"]);
+    }
+
+    private async Task<IActorRef> StartRegionAsync()
+    {
+        var cluster = Cluster.Get(Sys);
+        await cluster.JoinAsync(cluster.SelfAddress);
+        var owner = new Owner(TestActor);
+        QuestionHandler ignore = (_, _) => { };
+        return await ClusterSharding.Get(Sys).StartAsync(
+            "shards", entity => Props.Create(() => new ShardEntity(new ShardId(int.Parse(entity, CultureInfo.InvariantCulture)), owner, ignore)),
+            ClusterShardingSettings.Create(Sys), new ShardIdExtractor(Shards), new ShardAllocation(Shards), ShardEntity.HandOff.Instance);
     }
 
     private async Task<IReadOnlyList<string>> ReceivedAsync()
