@@ -13,9 +13,6 @@ namespace Analytics.Actors.Node.History.Feed;
 /// </summary>
 internal static class UploadParser
 {
-    // 9999-12-31, the last day that a date can show.
-    private const double SecondsMax = 253_402_300_799;
-
     /// <summary>
     /// Returns null if the record is not an upload: another application wrote it, or it is a batch handler's own payload.
     /// </summary>
@@ -85,15 +82,6 @@ internal static class UploadParser
         return results;
     }
 
-    // A lookup by name in a JSON object is linear, and an upload can name thousands of stations.
-    private static Dictionary<string, JsonElement> ByStation(JsonElement map)
-    {
-        var values = new Dictionary<string, JsonElement>(StringComparer.Ordinal);
-        if (map.ValueKind != JsonValueKind.Object) return values;
-        foreach (var field in map.EnumerateObject()) values[field.Name] = field.Value;
-        return values;
-    }
-
     // Copies the raw text of the fields, so that numbers keep their digits.
     private static ReadOnlyMemory<byte> WithoutStation(JsonElement result)
     {
@@ -111,11 +99,4 @@ internal static class UploadParser
         json.Write("}"u8);
         return json.WrittenMemory;
     }
-
-    private static string? Text(JsonElement value) => value.ValueKind == JsonValueKind.String ? value.GetString() : null;
-
-    private static long? Milliseconds(JsonElement value) =>
-        value.ValueKind == JsonValueKind.Number && value.TryGetDouble(out var seconds) && seconds is >= 0 and <= SecondsMax
-            ? (long)Math.Round(seconds * 1_000)
-            : null;
 }

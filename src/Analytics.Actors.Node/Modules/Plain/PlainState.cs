@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
@@ -19,6 +20,7 @@ internal sealed class PlainState
     };
 
     private static readonly JsonSerializerOptions AnyCase = new(ExactCase) { PropertyNameCaseInsensitive = true };
+    private static readonly ConditionalWeakTable<JsonSerializerOptions, JsonSerializerOptions> StrictForms = [];
     private static readonly byte[] Empty = "{}"u8.ToArray();
 
     private readonly JsonSerializerOptions lenient;
@@ -30,7 +32,7 @@ internal sealed class PlainState
     {
         Type = type;
         lenient = FormOf(type);
-        strict = new JsonSerializerOptions(lenient) { UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow };
+        strict = Strict(lenient);
         if (!canBeReplaced && (type.IsValueType || IsImmutable(type, [])))
             throw new ModuleLoadException($"the method cannot change a state of type {TypeNames.Of(type)} in place. Use a class with settable members");
         try
@@ -49,6 +51,10 @@ internal sealed class PlainState
     }
 
     public Type Type { get; }
+
+    /// <summary>Reads a state outside a call.</summary>
+    /// <exception cref="JsonException">The type lacks a stored member, or a value does not fit.</exception>
+    public static object? ReadExactly(JsonElement state, Type type) => state.Deserialize(type, Strict(FormOf(type)));
 
     /// <exception cref="ModuleCallException">The stored state does not fit the type.</exception>
     public object Read(ModuleInput input)
@@ -101,6 +107,9 @@ internal sealed class PlainState
             return ExactCase;
         }
     }
+
+    private static JsonSerializerOptions Strict(JsonSerializerOptions form) =>
+        StrictForms.GetValue(form, lenient => new JsonSerializerOptions(lenient) { UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow });
 
     // A mean of no values would throw.
     private static void SkipComputedProperties(JsonTypeInfo type)

@@ -3,13 +3,12 @@ using System.Text.Json;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Node.Workers.Output;
 
 namespace Analytics.Actors.Node.Modules.Plain.Binding;
 
 /// <summary>A constructor parameter, a property or a field that receives one field of the input.</summary>
 /// <param name="ExactName">The name from <c>[JsonPropertyName]</c>, or null.</param>
-internal sealed record BoundMember(string Name, string? ExactName, ValueReader Reader, bool AllowsNull)
+internal sealed record BoundMember(string Name, string? ExactName, ValueReader Reader, bool AllowsNull, Action<string> Warn)
 {
     private const int ListedNamesMax = 12;
 
@@ -67,7 +66,7 @@ internal sealed record BoundMember(string Name, string? ExactName, ValueReader R
         if (mayBeMisspelled)
         {
             isNameChecked = true;
-            ModuleScope.Current?.Hint($"the input's optional property {Name} has matched no field so far ({Alternatives(names)}). Check its name");
+            Warn($"optional property {Name} has matched no field so far ({Alternatives(names)}). Check its name");
         }
 
         if (Parameter is null) return Missing.Value;

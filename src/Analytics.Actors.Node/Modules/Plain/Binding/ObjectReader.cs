@@ -2,13 +2,12 @@ using System.Reflection;
 using System.Text.Json;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Windows;
-using Analytics.Actors.Node.Workers.Output;
 
 namespace Analytics.Actors.Node.Modules.Plain.Binding;
 
 /// <summary>Creates a record or a class from the fields of an object.</summary>
 /// <param name="constructor">Null for a struct without one.</param>
-internal sealed class ObjectReader(Type type, ConstructorInfo? constructor) : ValueReader(type)
+internal sealed class ObjectReader(Type type, ConstructorInfo? constructor, Action<string> warn) : ValueReader(type)
 {
     private readonly ConstructorInvoker? invoker = constructor is null ? null : ConstructorInvoker.Create(constructor);
     private readonly int parameterCount = constructor?.GetParameters().Length ?? 0;
@@ -66,7 +65,7 @@ internal sealed class ObjectReader(Type type, ConstructorInfo? constructor) : Va
         hasCheckedSkipped = true;
         var unused = names.Select(BoundMember.Normalize).Except(members.Select(member => BoundMember.Normalize(member.UsualName)));
         foreach (var name in Skipped.IntersectBy(unused, BoundMember.Normalize))
-            ModuleScope.Current?.Hint($"the input's {Type.Name}.{name} does not receive the field of its name. Make it public, and give it a setter");
+            warn($"{Type.Name}.{name} does not receive the field of its name. Make it public, and give it a setter");
     }
 
     private static List<string> NamesOf(JsonElement owner) => [.. owner.EnumerateObject().Select(property => property.Name)];

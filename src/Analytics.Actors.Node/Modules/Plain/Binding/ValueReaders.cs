@@ -6,6 +6,7 @@ using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Modules.States;
+using Analytics.Actors.Node.Workers.Output;
 
 namespace Analytics.Actors.Node.Modules.Plain.Binding;
 
@@ -13,7 +14,8 @@ namespace Analytics.Actors.Node.Modules.Plain.Binding;
 /// Builds the readers of a type and of its members. The serializer only describes the types. It cannot read the columns of a window, and would take a
 /// missing number for 0.
 /// </summary>
-internal sealed class ValueReaders
+/// <param name="warn">Receives a warning about a member that receives no value.</param>
+internal sealed class ValueReaders(Action<string> warn)
 {
     private static readonly JsonSerializerOptions Form = new()
     {
@@ -25,6 +27,11 @@ internal sealed class ValueReaders
 
     private readonly Dictionary<Type, ObjectReader> objects = [];
     private readonly NullabilityInfoContext nullability = new();
+
+    /// <summary>Creates readers that warn in the log of the module whose call is running.</summary>
+    public ValueReaders() : this(problem => ModuleScope.Current?.Hint($"the input's {problem}"))
+    {
+    }
 
     /// <exception cref="ModuleLoadException">The type or one of its members is not supported.</exception>
     public ValueReader For(Type type, NullabilityInfo? annotations = null, bool isProperty = false)
@@ -106,7 +113,7 @@ internal sealed class ValueReaders
         // The serializer ignores the primary constructor of a struct, and thus its default values.
         var constructor = type.GetConstructors() is [var only] ? only : contract.ConstructorAttributeProvider as ConstructorInfo;
         if (constructor is null && !type.IsValueType) throw Unsupported(type, "Give it exactly one public constructor");
-        var reader = new ObjectReader(type, constructor);
+        var reader = new ObjectReader(type, constructor, warn);
         objects.Add(type, reader);
 
         // An ignored member has neither a getter nor a setter.
@@ -147,17 +154,17 @@ internal sealed class ValueReaders
         var type = annotations.Type;
         var fieldName = property is null ? null : MemberOf(property).GetCustomAttribute<JsonPropertyNameAttribute>()?.Name;
         var allowsNull = annotations.ReadState != NullabilityState.NotNull;
-        if (InputBinder.IsMetadata(type)) return new BoundMember(name, fieldName, new SerializerReader(type, Form), allowsNull);
+        if (InputBinder.IsMetadata(type)) return new BoundMember(name, fieldName, new SerializerReader(type, Form), allowsNull, warn);
         if (property?.CustomConverter is { } converter)
         {
             var options = new JsonSerializerOptions(Form);
             options.Converters.Insert(0, new MemberConverter(converter, Form));
-            return new BoundMember(name, fieldName, new SerializerReader(type, options), allowsNull);
+            return new BoundMember(name, fieldName, new SerializerReader(type, options), allowsNull, warn);
         }
 
         try
         {
-            return new BoundMember(name, fieldName, For(type, annotations, isProperty: true), allowsNull);
+            return new BoundMember(name, fieldName, For(type, annotations, isProperty: true), allowsNull, warn);
         }
         catch (ModuleLoadException unsupported)
         {

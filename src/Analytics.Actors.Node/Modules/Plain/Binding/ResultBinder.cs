@@ -1,0 +1,40 @@
+using System.Runtime.InteropServices;
+using System.Text.Json;
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Outputs;
+
+namespace Analytics.Actors.Node.Modules.Plain.Binding;
+
+/// <summary>Converts the results of a module to a type of an application, by the rules for the input of a plain class.</summary>
+internal sealed class ResultBinder<T>
+{
+    private static readonly Lazy<ResultBinder<T>> WithoutWarnings = new(() => new ResultBinder<T>(_ => { }));
+
+    private readonly ValueReader reader;
+
+    /// <param name="warn">Receives a warning about a property that receives no value.</param>
+    /// <exception cref="InvalidOperationException">The type is not supported.</exception>
+    public ResultBinder(Action<string> warn)
+    {
+        try
+        {
+            reader = new ValueReaders(warn).For(typeof(T));
+        }
+        catch (ModuleLoadException unsupported)
+        {
+            throw new InvalidOperationException($"Cannot read results as {TypeNames.Of(typeof(T))}, which binds like an input: {unsupported.Message}.");
+        }
+    }
+
+    public static ResultBinder<T> Shared => WithoutWarnings.Value;
+
+    /// <exception cref="BindingException">The value does not fit.</exception>
+    public T Bind(JsonElement value) => (T)(reader.Read(value) ?? throw BindingException.Missing(typeof(T)));
+
+    /// <summary>Binds a result as the upload of a batch has it, with the field <c>station_id</c>.</summary>
+    public T Bind(JsonElement result, string station)
+    {
+        using var item = ValueReader.Parse(UploadWriter.Item(station, JsonMarshal.GetRawUtf8Value(result).ToArray()));
+        return Bind(item.RootElement);
+    }
+}
