@@ -75,6 +75,7 @@ nav:
       - reference/table-formats.md
       - reference/module-runtime.md
       - reference/csharp-modules.md
+      - reference/client.md
       - reference/evaluation.md
       - reference/module-settings.md
       - reference/metrics.md

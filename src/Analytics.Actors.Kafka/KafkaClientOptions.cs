@@ -177,6 +177,21 @@ internal sealed record KafkaClientOptions
         return config;
     }
 
+    /// <summary>Returns the configuration of a consumer that joins an application's group, and commits the offsets that it has stored.</summary>
+    internal Dictionary<string, string> ForGroupMember(string role, string group)
+    {
+        // The queue of a slow application stays full, so it is small and checked rarely.
+        var config = (this with { ConsumerQueueKilobytesMax = 4 * 1024 }).ForReader(role, group);
+        config["fetch.queue.backoff.ms"] = "20";
+        config["auto.offset.reset"] = "earliest";
+        config["isolation.level"] = "read_committed";
+        config["enable.auto.commit"] = "true";
+        config.TryAdd("auto.commit.interval.ms", "1000");
+        // The partitions of a killed member stay unread for this time.
+        config.TryAdd("session.timeout.ms", "10000");
+        return config;
+    }
+
     /// <summary>A reader whose partitions are opened and closed by a <see cref="FetchGate"/>.</summary>
     internal Dictionary<string, string> ForPacedReader(string role, string group)
     {

@@ -323,6 +323,9 @@ internal static unsafe partial class KafkaNative
     internal static partial void rd_kafka_mock_topic_set_error(IntPtr cluster, string topic, int error);
 
     [LibraryImport(LibraryName)]
+    internal static partial void rd_kafka_mock_group_initial_rebalance_delay_ms(IntPtr cluster, int delayMs);
+
+    [LibraryImport(LibraryName)]
     internal static partial int rd_kafka_mock_broker_set_down(IntPtr cluster, int broker);
 
     [LibraryImport(LibraryName)]

@@ -1,33 +1,27 @@
-// An ASP.NET application with an embedded node. It consumes station power from Kafka and serves each station's grid connection utilisation over
-// HTTP.
-using System.Collections.Concurrent;
-using System.Text.Json;
-using Analytics.Actors.Core.Modules;
+// An ASP.NET Core service with an embedded node. A module computes the load of each station's grid connection, a route returns the state of a
+// station, and an actor watches the uploads.
+using Akka.Hosting;
+using Analytics.Actors.Node.Embedding;
+using Analytics.Actors.Sample;
 
 var builder = WebApplication.CreateBuilder(args);
 builder.Services.AddAnalytics();
-builder.Services.AddSingleton<IModule, GridLoad>();
-builder.Services.AddSingleton<Loads>();
+builder.Services.AddModule<GridLoad>("grid_load");
+builder.Services.AddAkka("sample", akka => akka
+    .WithAnalytics()
+    .WithActors((system, _, resolver) => system.ActorOf(resolver.Props<OverloadAlarm>(), "overload-alarm")));
 
 var app = builder.Build();
 app.MapHealthChecks("/health");
-app.MapGet("/loads", (Loads loads) => loads);
-app.Run();
-
-/// <summary>The latest load per station.</summary>
-internal sealed class Loads : ConcurrentDictionary<string, double>;
-
-/// <summary>The grid_load module. It computes a station's power as a share of its grid connection capacity.</summary>
-internal sealed class GridLoad(IConfiguration configuration, Loads loads) : SynchronousModule
+app.MapGet("/stations/{id}", async (string id, IAnalyticsClient client, CancellationToken cancellation) =>
 {
-    private readonly double connectionKw = configuration.GetValue("GridConnectionKw", 400.0);
-
-    public override string Name => "grid_load";
-
-    public override ModuleResult Call(ModuleInput input, CancellationToken cancellation)
+    try
     {
-        if (input.GetElement("powerKw") is not { ValueKind: JsonValueKind.Number } power) return ModuleResult.Nothing;
-        var load = loads[input.Station] = power.GetDouble() / connectionKw;
-        return ModuleResult.Write(writer => writer.WriteNumber("load", load));
+        return await client.GetStationAsync(id, cancellation) is { } station ? Results.Ok(station) : Results.NotFound();
     }
-}
+    catch (StationUnavailableException refused)
+    {
+        return Results.Problem(refused.Message, statusCode: StatusCodes.Status503ServiceUnavailable);
+    }
+});
+app.Run();

@@ -7,7 +7,8 @@ root=$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../.." && pwd)
 usage() {
   cat <<END
 Build the packages for this platform and install the tool. Generate a Python module and a C# module, and run both with their tests.
-Then run check-wheel.sh. All files are in a temporary directory, which is deleted afterwards.
+Build and test the sample application against the packages. Then run check-wheel.sh.
+All files are in a temporary directory, which is deleted afterwards.
 
 Usage: check-packages.sh [--build FOLDER]
 
@@ -78,6 +79,26 @@ use_mvc_in_module() {
     && dotnet build "$folder" --nologo -v quiet
 }
 
+# Follows the manual: a new web project gets the package and the files of the sample, and a test project gets the sample's test.
+tests_the_sample() (
+  mkdir sample && cd sample || return
+  dotnet new web --output Service --no-restore \
+    && cp "$root"/tests/Analytics.Actors.Sample/{*.cs,appsettings.json,pipeline.json} Service \
+    && dotnet add Service package Analytics.Actors.Node --version "$(version_of Analytics.Actors.Node)" --no-restore \
+    && mkdir Tests && cp "$root"/tests/Analytics.Actors.Sample.Tests/*.cs Tests || return
+  {
+    echo '<Project Sdk="Microsoft.NET.Sdk"><PropertyGroup><TargetFramework>net10.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings></PropertyGroup>'
+    echo '<ItemGroup><ProjectReference Include="../Service/Service.csproj" />'
+    grep -E '"(Akka.TestKit.Xunit2|Microsoft.NET.Test.Sdk|xunit|xunit.runner.visualstudio)"' "$root/Directory.Packages.props" | sed 's/PackageVersion/PackageReference/'
+    echo '</ItemGroup></Project>'
+  } >Tests/Tests.csproj
+  has "Passed:     1" dotnet test Tests --nologo --disable-build-servers
+)
+
+version_of() { # version_of PACKAGE
+  basename "$work/packages/$1".*.nupkg .nupkg | sed "s/^$1\.//"
+}
+
 tool_has_notices() { # tool_has_notices PACKAGE: takes the package id in lower case
   has_notices "$work/tools/.store/$1"/*/"$1.$runtime"/*/tools/*/"$runtime"
 }
@@ -101,6 +122,7 @@ check "generate a Python module" has cluster-config/pipeline.json analytics modu
 check "test the Python module" python3 -B -m unittest discover cluster-config/modules
 check "generate and test a C# module against the packages" tests_a_csharp_module analytics
 check "run both modules in the demo" has "ok     top_power was called" has "ok     peak_power was called" analytics "${demo[@]}"
+check "build and test the sample application against the packages" tests_the_sample
 check "shell completion" complete_by "$work/tools/analytics"
 check "install the workshop tool" install_workshop
 check "the workshop tool has a notice for each library" tool_has_notices analytics.actors.workshop

@@ -10,6 +10,7 @@ unit_tests() { DOTNET_GCgen0size=${DOTNET_GCgen0size-0x8000000} run_tests "$part
 isolated_tests() { run_tests "$part isolated" Analytics.Actors.Tests "$1&Collection=alone"; }
 parallel_tests() { unit_tests "$1&Collection!=alone"; }
 integration_tests() { run_tests "$part integration" Analytics.Actors.Integration "$@"; }
+sample_tests() { run_tests "$part sample" Analytics.Actors.Sample.Tests "$gate_filter"; }
 
 # The analyzers take half of the build time, so only the gate runs them.
 build() { step build "build" dotnet_build Analytics.Actors.sln -p:RunAnalyzers=false; }
@@ -75,6 +76,7 @@ run_default() {
 
 gate_background() {
   isolated_tests "$gate_filter"
+  sample_tests
   step python "tests of the shipped Python modules" python_tests cluster-config/modules
   step seeds "simulator: 36 seeds" simulate --seeds 36
   step bugs "simulator: one planted bug per invariant" simulate --bugs --one-per-invariant

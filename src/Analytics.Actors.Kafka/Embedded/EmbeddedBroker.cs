@@ -129,6 +129,16 @@ internal sealed class EmbeddedBroker : IDisposable
         }
     }
 
+    /// <summary>Lets a new consumer group form at once. By default, it waits three seconds for further members.</summary>
+    public void FormGroupsAtOnce()
+    {
+        lock (gate)
+        {
+            ObjectDisposedException.ThrowIf(disposed, this);
+            rd_kafka_mock_group_initial_rebalance_delay_ms(cluster, 0);
+        }
+    }
+
     /// <summary>Stops a broker. Its connections are closed, and new connections are refused.</summary>
     public void Down(int broker)
     {

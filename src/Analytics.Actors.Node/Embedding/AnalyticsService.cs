@@ -33,6 +33,7 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
     private readonly AnalyticsOptions options;
     private readonly IServiceProvider services;
     private readonly ApplicationServices application;
+    private readonly AnalyticsClient client;
     private readonly RegisteredModules registered;
     private readonly ApplicationLogging logging;
     private readonly ILogger logger;
@@ -43,8 +44,9 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
 
     public AnalyticsService(
         IOptions<AnalyticsOptions> options, IOptions<HostOptions> host, IHostApplicationLifetime lifetime, ILoggerFactory logging,
-        ApplicationServices application)
+        ApplicationServices application, AnalyticsClient client)
     {
+        this.client = client;
         this.options = options.Value;
         this.host = host.Value;
         this.lifetime = lifetime;
@@ -113,7 +115,7 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
         if (stoppingToken.IsCancellationRequested) return;
         if (starting.IsFaulted)
         {
-            await node.StopAsync().ConfigureAwait(false);
+            await StopNodeAsync(node).ConfigureAwait(false);
             throw Failed($"The node failed to start: {starting.Exception.GetBaseException().Message}");
         }
 
@@ -123,7 +125,7 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
             ? await node.Ending.ConfigureAwait(false)
             : new ShutdownReason(true, node.RecordFailure ?? node.FailureReason ?? "A processing loop ended unexpectedly.");
         // Stop the node so that other nodes take over its shards, regardless of how the application reacts.
-        await node.StopAsync().ConfigureAwait(false);
+        await StopNodeAsync(node).ConfigureAwait(false);
         if (end.IsFailure) throw Failed($"The node stopped because of a failure: {end.Reason}");
         // An operator who asks a node to leave waits for its process to exit.
         if (EndsApplication) lifetime.StopApplication();
@@ -136,7 +138,7 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
         await base.StopAsync(cancellationToken).ConfigureAwait(false);
         if (Node is not { } node) return;
         await starting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await node.StopAsync().ConfigureAwait(false);
+        await StopNodeAsync(node).ConfigureAwait(false);
     }
 
     public async ValueTask DisposeAsync()
@@ -171,6 +173,12 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
     private string[] WithoutEffect() =>
         ["log.", "limits.hugePages", "telemetry.endpoint", .. options.Serves ? Array.Empty<string>() : ["http.", "metrics.", "grpc.", "advertise"]];
 
+    private async Task StopNodeAsync(NodeHost node)
+    {
+        await node.StopAsync().ConfigureAwait(false);
+        client.NodeStopped();
+    }
+
     private async Task StartNodeAsync(ServedNode node)
     {
         try
@@ -182,6 +190,7 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
             throw new BadArgumentsException(wrong.Message);
         }
 
+        client.NodeStarted(node.Host);
         var declared = node.Host.Pipeline.Modules.Values.SelectMany(module => new[] { module.Name, module.Handler?.Name })
             .ToHashSet(StringComparer.Ordinal);
         foreach (var module in modules.Where(module => !declared.Contains(module.Name))) logger.ModuleNotDeclared(module.Name);

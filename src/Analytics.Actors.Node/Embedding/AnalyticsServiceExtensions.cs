@@ -3,6 +3,7 @@ using Analytics.Actors.Node.Embedding;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Modules.Plain;
 using Analytics.Actors.Node.Modules.Services;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 
 // By convention, service registration extensions live in this namespace.
@@ -14,7 +15,8 @@ public static class AnalyticsServiceExtensions
     /// <summary>
     /// Adds a node that starts and stops with the host and uses the application's logging. The node can call the built-in modules and every
     /// <see cref="IModule"/> that is registered as a service. A module with <c>"batch": { "handler": true }</c> uses the
-    /// <see cref="IBatchHandler"/> service that has its name. This method also adds a health check named "analytics" with the tag "ready".
+    /// <see cref="IBatchHandler"/> service that has its name. This method also adds an <see cref="IAnalyticsClient"/>, and a health check named
+    /// "analytics" with the tag "ready".
     /// </summary>
     /// <param name="configure">An optional callback that sets options in addition to the "Analytics" section of the application's
     /// configuration.</param>
@@ -26,6 +28,8 @@ public static class AnalyticsServiceExtensions
         if (configure is not null) services.Configure(configure);
         if (!isFirst) return services;
         services.AddSingleton(provider => new ApplicationServices(provider, [.. services]));
+        services.AddSingleton<AnalyticsClient>();
+        services.TryAddSingleton<IAnalyticsClient>(provider => provider.GetRequiredService<AnalyticsClient>());
         services.AddSingleton<AnalyticsService>();
         services.AddHostedService(provider => provider.GetRequiredService<AnalyticsService>());
         services.AddHealthChecks().AddCheck<AnalyticsHealthCheck>(AnalyticsHealthCheck.Name, tags: ["ready"]);

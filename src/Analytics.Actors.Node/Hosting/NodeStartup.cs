@@ -82,8 +82,9 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
                     .PinAsync([.. pipeline.SourceTopics.Select(topic => topic.Name)], cancellation).ConfigureAwait(false);
             }
 
-            var sources = options.Roles.Shard ? CreateSources(settings, found.IsEmbedded ? dependencies.Kafka.WithShortFetchWait() : dependencies.Kafka) : null;
-            var node = Assemble(settings, outputs, pool, sources);
+            var kafka = found.IsEmbedded ? dependencies.Kafka.WithShortFetchWait() : dependencies.Kafka;
+            var sources = options.Roles.Shard ? CreateSources(settings, kafka) : null;
+            var node = Assemble(settings, kafka, outputs, pool, sources);
             var rollback = node.Admin.Deployments.Rollback;
             await rollback.ReviewCrashAsync(predecessor, startedAt, node.ConfigurationWatcher.CatchUpAsync, cancellation).ConfigureAwait(false);
             return Start(node, rollback);
@@ -97,7 +98,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         }
     }
 
-    private RunningNode Assemble(CurrentSettings settings, IOutputChannels outputs, SupervisedPool? pool, SourceReaders? sources)
+    private RunningNode Assemble(CurrentSettings settings, KafkaClientOptions kafka, IOutputChannels outputs, SupervisedPool? pool, SourceReaders? sources)
     {
         var limits = new TopicLimits(context, settings, router, dependencies.Time);
         var updater = new SettingsUpdater(context, settings, outputs, pool, sources?.Opener, TopicsToRead, limits);
@@ -113,6 +114,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         return new RunningNode(settings, context.Observer, dependencies.Time)
         {
             Shards = router,
+            Kafka = kafka,
             Executors = executors,
             Watchdog = new LoopWatchdog(
                 [.. executors.Loops.Select(loop => (Func<LoopSample?>)loop.Observe)], context.Observer.Warn, dependencies.WatchdogTime),

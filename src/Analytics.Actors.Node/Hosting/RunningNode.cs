@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.History;
 using Analytics.Actors.Node.Hosting.Administration;
 using Analytics.Actors.Node.Hosting.Calls;
@@ -23,6 +24,9 @@ internal sealed class RunningNode(CurrentSettings settings, NodeObserver observe
 
     /// <summary>Sends messages and queries to the shards of this node.</summary>
     public required ShardRouter Shards { get; init; }
+
+    /// <summary>The client options that suit the brokers which startup has found.</summary>
+    public required KafkaClientOptions Kafka { get; init; }
 
     public required ShardExecutors Executors { get; init; }
     public required LoopWatchdog Watchdog { get; init; }

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 namespace Analytics.Actors.Integration.Support;
 
 /// <summary>Captures a node's log entries at warning level and above, for the message of a failed test. The file has more levels.</summary>
-internal sealed class CapturedLog : ILoggerFactory, ILogger
+internal sealed class CapturedLog : ILoggerFactory, ILoggerProvider, ILogger
 {
     private readonly ConcurrentQueue<string> lines = new();
     private readonly TestLog file = new("node");

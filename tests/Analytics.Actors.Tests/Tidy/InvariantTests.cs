@@ -16,6 +16,8 @@ public partial class InvariantTests
         "rehearsal-changes-nothing",
         // The host binds the values of a plain class, outside the engine. InputBindingTests and StateProperties check it.
         "binding-loses-nothing",
+        // The host answers questions, outside the engine. QuestionQueueTests and ClientFailoverTests check it.
+        "answers-are-current",
         // The simulator sets clocks back, but no checker measures the resulting delay of a timer.
         "clock-setback",
     ];

@@ -84,6 +84,20 @@ public sealed class ApplicationConfigurationTests : IDisposable
         blocks[1].ShouldBe(File.ReadAllText(Path.Combine(Repository.Root, "tests", "Analytics.Actors.Sample", "pipeline.json")));
     }
 
+    [Theory]
+    [InlineData("var builder", "Analytics.Actors.Sample/Program.cs")]
+    [InlineData("app.MapGet", "Analytics.Actors.Sample/Program.cs")]
+    [InlineData("builder.Services.AddAkka", "Analytics.Actors.Sample/Program.cs")]
+    [InlineData("public sealed record Reading", "Analytics.Actors.Sample/GridLoad.cs")]
+    [InlineData("public sealed class OverloadAlarm", "Analytics.Actors.Sample/OverloadAlarm.cs")]
+    [InlineData("public sealed class GridLoadTests", "Analytics.Actors.Sample.Tests/GridLoadTests.cs")]
+    public void The_embedding_page_shows_the_code_of_the_sample(string beginning, string file)
+    {
+        var page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "embedding.md"));
+        var block = page.Split("```csharp\n").Single(part => part.StartsWith(beginning, StringComparison.Ordinal)).Split("```")[0];
+        File.ReadAllText(Path.Combine(Repository.Root, "tests", file)).ShouldContain(block, Case.Sensitive);
+    }
+
     private NodeOptions Valid(string application, Action<AnalyticsOptions>? configure = null)
     {
         var reading = Read(application, configure);

@@ -35,7 +35,7 @@ public partial class LogEventTests
         600=HttpStarted 601=GrpcNotStarted 602=TokensWithoutTls
         603=AccessRefused 604=JwtKeysUnavailable 605=PeerRefused 606=Steered 607=RequestFailed 700=KafkaClientMessage 701=AkkaMessage
         800=HistoryFeedStarted 801=HistoryFailed 802=HistoryRecovered 803=HistoryRepositioned 804=HistoryRecordSkipped
-        900=NotificationSent 901=NotificationFailed 902=UploadDivided
+        900=NotificationSent 901=NotificationFailed 902=UploadDivided 1000=ClientWarning
         """;
 
     private const string Retired = "520=RelayConnected 521=RelayInterrupted 522=RelayMismatch 523=RelayDataInvalid 524=RelayMessageTooLarge 525=RelayFailed";

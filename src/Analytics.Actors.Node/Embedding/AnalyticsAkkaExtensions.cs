@@ -1,0 +1,46 @@
+using Akka;
+using Akka.Actor;
+using Akka.Hosting;
+using Akka.Streams.Dsl;
+using Analytics.Actors.Node.Embedding.Questions;
+using Analytics.Actors.Node.Embedding.Uploads;
+
+namespace Analytics.Actors.Node.Embedding;
+
+/// <summary>Extension methods that connect the actors and the streams of an application to its embedded node.</summary>
+public static class AnalyticsAkkaExtensions
+{
+    /// <summary>
+    /// Starts a <see cref="StationsActor"/> and adds it to the <see cref="ActorRegistry"/>. The application's services must have an
+    /// <see cref="IAnalyticsClient"/>, which <c>AddAnalytics</c> registers.
+    /// </summary>
+    public static AkkaConfigurationBuilder WithAnalytics(this AkkaConfigurationBuilder builder)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        builder.WithCustomSerializer("analytics-stations", StationMessageSerializer.Types, system => new StationMessageSerializer(system));
+        return builder.WithActors((system, registry, resolver) =>
+        {
+            if (registry.TryGet<StationsActor>(out _)) return;
+            var client = resolver.GetService<IAnalyticsClient>()
+                ?? throw new InvalidOperationException("WithAnalytics needs an embedded node. Call AddAnalytics on the application's services.");
+            registry.Register<StationsActor>(system.ActorOf(Props.Create(() => new StationsActor(client)), "analytics-stations"));
+        });
+    }
+
+    /// <summary>
+    /// Returns <see cref="IAnalyticsClient.ReadUploadsAsync"/> as a source. Each materialization is one reader. An upload is done when the next stage
+    /// requests another one, so a crash loses the uploads in the buffers of later stages. To avoid such buffers, process the uploads with a parallelism of 1.
+    /// </summary>
+    public static Source<Upload<T>, NotUsed> UploadSource<T>(this IAnalyticsClient client, string module, string group)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        return new ReaderSource<Upload<T>>(client.ReadUploadsAsync<T>(module, group)).ToSource();
+    }
+
+    /// <summary>Returns <see cref="IAnalyticsClient.ReadPayloadsAsync"/> as a source, with the rules of <see cref="UploadSource"/>.</summary>
+    public static Source<Payload<T>, NotUsed> PayloadSource<T>(this IAnalyticsClient client, string module, string group)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        return new ReaderSource<Payload<T>>(client.ReadPayloadsAsync<T>(module, group)).ToSource();
+    }
+}

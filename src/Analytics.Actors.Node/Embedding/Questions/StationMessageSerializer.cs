@@ -1,0 +1,27 @@
+using System.Runtime.Serialization;
+using System.Text.Json;
+using Akka.Actor;
+using Akka.Serialization;
+
+namespace Analytics.Actors.Node.Embedding.Questions;
+
+/// <summary>
+/// Serializes the messages of a <see cref="StationsActor"/> as JSON if the application's actor system is a cluster of its own. Akka's default serializer
+/// would lose the content of each <see cref="JsonElement"/>.
+/// </summary>
+internal sealed class StationMessageSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
+{
+    public static readonly Type[] Types = [typeof(GetStation), typeof(StationSnapshot), typeof(StationNotFound)];
+
+    private static readonly JsonSerializerOptions Deep = new() { MaxDepth = 256 };
+
+    public override int Identifier => 1_704;
+
+    public override string Manifest(object o) => o.GetType().Name;
+
+    public override byte[] ToBinary(object obj) => JsonSerializer.SerializeToUtf8Bytes(obj, Deep);
+
+    public override object FromBinary(byte[] bytes, string manifest) => Array.Find(Types, type => type.Name == manifest) is { } known
+        ? JsonSerializer.Deserialize(bytes, known, Deep)!
+        : throw new SerializationException($"Unknown station message manifest '{manifest}'.");
+}

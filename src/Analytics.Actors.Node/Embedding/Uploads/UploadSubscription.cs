@@ -1,0 +1,57 @@
+using System.Runtime.CompilerServices;
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Kafka.Groups;
+using Analytics.Actors.Node.Hosting;
+using Analytics.Actors.Node.LogEvents;
+
+namespace Analytics.Actors.Node.Embedding.Uploads;
+
+/// <summary>Reads the output topic of a module as one member of a consumer group, and drops the records that a node has sent again.</summary>
+internal sealed class UploadSubscription(NodeHost node, ModuleConfiguration module, string group)
+{
+    // Each writer's first copies are in the order of their sequence numbers.
+    private readonly Dictionary<(string Topic, string Store, ShardId Shard, int Partition), long> highest = [];
+    private bool hasSkipped;
+
+    public void Warn(string problem) => node.Context.Logger.ClientWarning($"Reading the uploads of module {module.Name} in group {group}: {problem}");
+
+    /// <param name="bind">Returns null for a record that is no upload.</param>
+    public async IAsyncEnumerable<T> ReadAsync<T>(Func<GroupRecord, T?> bind, [EnumeratorCancellation] CancellationToken cancellation)
+        where T : class
+    {
+        // Kafka rejects the commits of the nodes while their group has members.
+        if (group == ShardSettings.PositionsGroupOf(node.Options.Group))
+            throw new ArgumentException($"The nodes commit their own positions to the group \"{group}\". Choose another name.", nameof(group));
+        var consumer = new GroupConsumer(node.Running!.Kafka, group, CurrentTopic, node.Context.KafkaLog);
+        await using var closing = consumer.ConfigureAwait(false);
+        while (true)
+        {
+            var record = await consumer.NextAsync(cancellation).ConfigureAwait(false);
+            if (IsRepeat(record)) continue;
+            if (bind(record) is { } upload) yield return upload;
+            else ReportSkipped(record);
+        }
+    }
+
+    // A new pipeline version can give the module another output topic, or remove the module.
+    private string CurrentTopic() => (node.Pipeline.Modules.GetValueOrDefault(module.Name) ?? module).OutputTopic;
+
+    private bool IsRepeat(GroupRecord record)
+    {
+        if (!Origin.TryParse(record.HeaderOf(Header.Origin), out var origin)) return false;
+        var writer = (record.Partition.Topic, origin.Store, origin.Shard, origin.Partition);
+        if (highest.TryGetValue(writer, out var seen) && origin.Sequence <= seen) return true;
+        highest[writer] = origin.Sequence;
+        return false;
+    }
+
+    private void ReportSkipped(GroupRecord record)
+    {
+        if (hasSkipped) return;
+        hasSkipped = true;
+        Warn($"another producer wrote offset {record.Offset} of {record.Partition}, which is no upload. The reader skips all such records");
+    }
+}
