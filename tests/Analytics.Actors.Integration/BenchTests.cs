@@ -23,6 +23,7 @@ public class BenchTests
     [InlineData("latency", "keyed, p50; keyed, p99; keyed, p99.9; keyed, load; keyed, maximum; keyed, processor; "
         + "not keyed, p50; not keyed, p99; not keyed, p99.9; not keyed, load; not keyed, maximum; not keyed, processor", "--records",
         "1000", "--stations", "50", "--seconds", "1")]
+    [InlineData("questions", "question, p50; question, p99; record, p50; record, p99; node's processor", "--stations", "50", "--seconds", "1")]
     [InlineData("restart", "100 stations, first record; 100 stations, all shards; 100 stations, slowest takeover", "--stations", "100")]
     [InlineData("outage", "first success after a reload; first success after the service returns; memory before the outage; memory after two thirds; "
         + "memory at the end; checkpoint bytes, first third; checkpoint bytes, last third; CPU time of the node and its workers, last third; "

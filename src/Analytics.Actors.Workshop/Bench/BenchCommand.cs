@@ -48,7 +48,7 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
         program.AcceptExistingOnly();
         var postgres = new Option<string>("--postgres")
         {
-            Description = "PostgreSQL database in which \"fleet\", \"history\", \"kafka-streams\", \"scale-out\" and \"wal\" use a "
+            Description = "PostgreSQL database in which \"fleet\", \"history\", \"kafka-streams\", \"questions\", \"scale-out\" and \"wal\" use a "
                 + "temporary schema. [default: SQLite only]",
             HelpName = "URL",
         };

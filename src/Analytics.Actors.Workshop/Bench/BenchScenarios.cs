@@ -7,6 +7,7 @@ using Analytics.Actors.Workshop.Bench.History;
 using Analytics.Actors.Workshop.Bench.InProcess;
 using Analytics.Actors.Workshop.Bench.Outages;
 using Analytics.Actors.Workshop.Bench.Peers;
+using Analytics.Actors.Workshop.Bench.Questions;
 using Analytics.Actors.Workshop.Bench.ScaleOut;
 using Analytics.Actors.Workshop.Bench.Vectorized;
 using Analytics.Actors.Workshop.Bench.Wal;
@@ -21,7 +22,8 @@ internal static class BenchScenarios
         new MixScenario(), new PushesScenario(), new OcppScenario(), new Uc2Scenario(), new ShuffleScenario(), new CheckpointsScenario(),
         new LatencyScenario(), new AnalyzeScenario(), new PythonScenario(), new VectorizedScenario(), new HistoryScenario(), new RestartScenario(),
         new WalScenario(), new IdleScenario(), new ScaleOutScenario(), new ResultAllocationsScenario(), new FleetScenario(),
-        new OutageScenario(), new FailedCallsScenario(), new RehearsalScenario(), new KafkaStreamsScenario(), .. InProcessScenario.All, new CountsScenario(),
+        new OutageScenario(), new FailedCallsScenario(), new RehearsalScenario(), new QuestionsScenario(), new KafkaStreamsScenario(),
+        .. InProcessScenario.All, new CountsScenario(),
     ];
 
     public static IReadOnlyList<IModule> Modules => [new Uc2Statistics(), new ShuffleConsumer(), new Echo(), new GridReader(), .. MeteredModule.BuiltIns()];

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using Analytics.Actors.Core;
+using Analytics.Actors.Workshop.Bench.Arrivals;
 using Analytics.Actors.Workshop.Bench.Workloads;
 
 namespace Analytics.Actors.Workshop.Bench;
@@ -145,7 +146,7 @@ internal sealed class LatencyScenario : IBenchScenario
     private static async Task<IReadOnlyList<double>> RawAsync(
         BenchBroker broker, Workload workload, double perSecond, double seconds, CancellationToken cancellation)
     {
-        var arrivals = new ArrivalTimes();
+        var arrivals = new ResultTimes();
         var source = await broker.AddTopicAsync("raw-source", cancellation).ConfigureAwait(false);
         var uploads = await broker.AddTopicAsync("raw-uploads", cancellation).ConfigureAwait(false);
         using var chain = new BenchFeed(broker.Kafka, Linger);
@@ -183,7 +184,7 @@ internal sealed class LatencyScenario : IBenchScenario
     private static readonly byte[] ForwardedValue = new byte[200];
 
     /// <summary>A broker with records, a node that consumes them, and a consumer of the node's uploads.</summary>
-    private sealed record Setup(BenchBroker Broker, ScaleWorkload Workload, BenchLog Log, ArrivalTimes Arrivals, TopicWatcher Watched)
+    private sealed record Setup(BenchBroker Broker, ScaleWorkload Workload, BenchLog Log, ResultTimes Arrivals, TopicWatcher Watched)
         : IAsyncDisposable
     {
         public static async Task<Setup> StartAsync(
@@ -197,7 +198,7 @@ internal sealed class LatencyScenario : IBenchScenario
             {
                 var log = await broker.WriteAsync(new FreshWorkload(workload), records, cancellation).ConfigureAwait(false);
                 var uploads = await broker.AddOutputAsync(Echo.ModuleName, cancellation).ConfigureAwait(false);
-                var arrivals = new ArrivalTimes();
+                var arrivals = new ResultTimes();
                 watched = await TopicWatcher.StartAsync(
                     broker, uploads, (_, _, key, at) => arrivals.Arrived(Encoding.UTF8.GetString(key ?? []), at), cancellation)
                     .ConfigureAwait(false);
@@ -223,83 +224,4 @@ internal sealed class LatencyScenario : IBenchScenario
     private sealed record Run(
         double Maximum, double Microseconds, double PerSecond, IReadOnlyDictionary<string, double> Ours,
         IReadOnlyDictionary<string, double> Raw);
-
-    /// <summary>Consumes partitions in the background until it is disposed.</summary>
-    private sealed class TopicWatcher(CancellationTokenSource stop, Task reading) : IAsyncDisposable
-    {
-        public static async Task<TopicWatcher> StartAsync(
-            BenchBroker broker, IReadOnlyList<TopicPartition> partitions, Action<TopicPartition, long, byte[]?, long> arrived,
-            CancellationToken cancellation)
-        {
-            var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-            try
-            {
-                return new TopicWatcher(stop, await broker.Raw.WatchAsync(partitions, arrived, stop.Token).ConfigureAwait(false));
-            }
-            catch
-            {
-                stop.Dispose();
-                throw;
-            }
-        }
-
-        public async ValueTask DisposeAsync()
-        {
-            await stop.CancelAsync().ConfigureAwait(false);
-            await reading.ConfigureAwait(false);
-            stop.Dispose();
-        }
-    }
-
-    /// <summary>Records when each record was due and when its result arrived. Either time can be reported first.</summary>
-    private sealed class ArrivalTimes
-    {
-        private readonly Lock gate = new();
-        private readonly Dictionary<string, long> arrivedAt = new(StringComparer.Ordinal);
-        private readonly Dictionary<string, long> dueAt = new(StringComparer.Ordinal);
-
-        public long Count
-        {
-            get { lock (gate) return arrivedAt.Count; }
-        }
-
-        public long Repeated { get; private set; }
-
-        public long FirstAt { get; private set; }
-
-        public long LastAt { get; private set; }
-
-        public void Arrived(string key, long at)
-        {
-            lock (gate)
-            {
-                if (!arrivedAt.TryAdd(key, at)) Repeated++;
-                if (FirstAt == 0) FirstAt = at;
-                LastAt = at;
-            }
-        }
-
-        public void Due(string key, long at)
-        {
-            lock (gate) dueAt.Add(key, at);
-        }
-
-        public async Task ReachAsync(BenchNode? node, long count, TimeSpan limit, CancellationToken cancellation)
-        {
-            var waited = Stopwatch.StartNew();
-            while (Count < count)
-            {
-                node?.Process.ThrowIfExited();
-                if (waited.Elapsed > limit)
-                    throw new BenchFailedException($"Only {Count} of {count} records arrived within {limit.TotalSeconds:0} s.");
-                await Task.Delay(20, cancellation).ConfigureAwait(false);
-            }
-        }
-
-        /// <summary>Returns each record's latency, from its due time to the arrival of its result.</summary>
-        public IReadOnlyList<double> Milliseconds()
-        {
-            lock (gate) return [.. dueAt.Select(due => Stopwatch.GetElapsedTime(due.Value, arrivedAt[due.Key]).TotalMilliseconds)];
-        }
-    }
 }
