@@ -94,7 +94,7 @@ public sealed class BurstLatencyTests
         var ackMs = run.Acknowledgements.ToDictionary(sent => $"{sent.Record.Topic}:{sent.Partition}:{sent.Offset}", sent => sent.AckMs);
         for (var index = 0; index < run.Uploads.Count; index++)
         {
-            var batch = Upload.Read(run.Uploads[index].Value).Upload!.BatchId!;
+            var batch = DemoUpload.Read(run.Uploads[index].Value).Upload!.BatchId!;
             if (ackMs[batch] < push.AckMs || ackMs[batch] > push.AckMs + 1_000) continue;
             run.Uploads[index] = run.Uploads[index] with { ReadMs = push.AckMs + slowMs };
             if (timesOut && batch == pushId) run.Alter(index, MissFirstStation);
