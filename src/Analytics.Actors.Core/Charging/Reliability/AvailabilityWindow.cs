@@ -16,6 +16,9 @@ internal sealed class AvailabilityWindow(WindowContext context) : TopicWindow(co
     // Sorted by name.
     private List<Gun> guns = [];
 
+    // The stations of a shard share the context, which has this station's time zone only while the window is created or receives items.
+    private string timeZone = context.Times.Clock.Text;
+
     public override bool IsEmpty => guns.Count == 0;
 
     public override long? NewestTimeMs => IsEmpty ? null : guns.Max(gun => gun.AsOfMs);
@@ -27,6 +30,7 @@ internal sealed class AvailabilityWindow(WindowContext context) : TopicWindow(co
     public override WindowChange Apply(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs)
     {
         var updates = Array.ConvertAll(items.ToArray(), ReliabilityJson.ReadAvailability);
+        timeZone = Context.Times.Clock.Text;
         var dayMs = DayOf(NewestTimeMs);
         var triggers = false;
         foreach (var update in updates) triggers |= Apply(update) || update.IsStable;
@@ -80,7 +84,7 @@ internal sealed class AvailabilityWindow(WindowContext context) : TopicWindow(co
     }
 
     protected override InputFragment ShapeCore() => new AvailabilityFragment(
-        Context.FieldNames, NewestTimeMs!.Value, Context.Times.Clock.Text,
+        Context.FieldNames, NewestTimeMs!.Value, timeZone,
         [.. guns.Select(gun => new AvailabilityTimeline(gun.Name, gun.Charger, gun.Intervals))]);
 
     private long? DayOf(long? timeMs) => timeMs is { } ms ? Context.Times.Clock.StartOfPeriod(ms, DayMs) : null;

@@ -37,6 +37,16 @@ public sealed class ReliabilityWindowTests
     }
 
     [Fact]
+    public void A_view_keeps_the_time_zone_of_its_station_when_another_station_uses_the_context()
+    {
+        var window = Apply("availability", Timeline(1, 10, "available"));
+        var own = window.Context.Times.Clock.Text;
+        LocalClock.TryParse("Pacific/Chatham", out var other).ShouldBeTrue();
+        window.Context.Times.Clock = other!;
+        Json(window)["timeZone"]!.GetValue<string>().ShouldBe(own);
+    }
+
+    [Fact]
     public void Attempts_are_counted_by_day_in_any_order_for_400_days()
     {
         var window = Apply("attempts", Attempt(2), Attempt(0, "fault"), Attempt(2, "no-energy"));
