@@ -2,8 +2,10 @@ using Analytics.Actors.Core.Batches;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Core.Stations.Snapshots;
+using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Devices;
 
@@ -144,16 +146,28 @@ internal static class StationRows
     /// <summary>Returns true if the station's own row shows that an operator has paused the station.</summary>
     public static bool IsPaused(EntityState row) => StationState.Parser.ParseFrom(row.State).Paused;
 
+    /// <summary>Returns the number of pending calls in a station's own row.</summary>
+    public static int CountCalls(EntityState row) => StationState.Parser.ParseFrom(row.State).Triggers.Count;
+
     public static string WindowKey(string station, string topic) => station + KeySeparator + topic;
 
     /// <summary>Loads the windows of one station's declared topics from its rows.</summary>
-    public static IEnumerable<TopicWindow> LoadWindows(IEnumerable<EntityState> rows, PipelineConfiguration pipeline)
+    /// <param name="stationZone">See <see cref="ZoneOf"/>.</param>
+    public static IEnumerable<TopicWindow> LoadWindows(IEnumerable<EntityState> rows, PipelineConfiguration pipeline, LocalClock? stationZone = null)
     {
         foreach (var row in rows.Where(row => row.Kind == EntityKind.Window))
         {
             if (pipeline.Topics.TryGetValue(TopicOf(row), out var topic))
-                yield return TopicWindows.Load(topic, pipeline.TimeZone, row.State, ExtraRowsOf(topic, row, rows));
+                yield return TopicWindows.Load(topic, pipeline.TimeZone, row.State, ExtraRowsOf(topic, row, rows), stationZone);
         }
+    }
+
+    /// <summary>Returns the time zone that one station's rows name, or null if the pipeline's time zones apply.</summary>
+    public static LocalClock? ZoneOf(IEnumerable<EntityState> rows, PipelineConfiguration pipeline)
+    {
+        if (pipeline.StationTimeZone is not { } zone) return null;
+        var window = LoadWindows(rows.Where(row => row.Kind == EntityKind.Window && TopicOf(row) == zone.Topic), pipeline).FirstOrDefault();
+        return window?.NewestText(new FieldLocator([zone.Member])) is { Length: > 0 } name && LocalClock.TryParse(name, out var clock) ? clock : null;
     }
 
     // A sampled grid has several rows, so that a sample rewrites only a small one.

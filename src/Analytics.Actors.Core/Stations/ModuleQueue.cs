@@ -86,6 +86,12 @@ internal sealed class ModuleQueue(string module) : INamed
         return canStart && Next is { AwaitsIsolation: false } next ? next.RetryDueMs : null;
     }
 
+    public void ForgetOutcomes()
+    {
+        LastCall = null;
+        LastResult = default;
+    }
+
     public void Add(Trigger trigger) => ready.Add(trigger);
 
     public void AddWaiting(Trigger trigger) => (waiting ??= []).Add(trigger);

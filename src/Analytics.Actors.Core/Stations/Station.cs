@@ -333,6 +333,7 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
         Device?.Clear();
         Timers.Clear();
         States?.Clear(nowMs);
+        foreach (var queue in Calls.Queues.All) queue.ForgetOutcomes();
         DataRemoved(nowMs);
     }
 

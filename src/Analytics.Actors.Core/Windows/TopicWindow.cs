@@ -132,6 +132,9 @@ internal abstract class TopicWindow : INamed
     /// <summary>Drops the data that is older than the topic's TTL. Returns true if anything was dropped.</summary>
     public abstract bool Expire(long nowMs);
 
+    /// <summary>Returns false if <see cref="Expire(long)"/> would leave the result of <see cref="Shape"/> as it is. This method changes nothing.</summary>
+    public virtual bool MayBeOutdated(long nowMs) => false;
+
     /// <inheritdoc cref="Expire(long)"/>
     /// <param name="siblings">The station's windows, which may still need the data.</param>
     public virtual bool Expire(long nowMs, NamedItems<TopicWindow> siblings) => Expire(nowMs);

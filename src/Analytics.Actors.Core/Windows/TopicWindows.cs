@@ -33,9 +33,24 @@ internal static class TopicWindows
     /// dropped. The state of another window type yields an empty window.
     /// </summary>
     /// <exception cref="Google.Protobuf.InvalidProtocolBufferException">The bytes are not a saved window state.</exception>
+    /// <param name="stationZone">The station's own time zone, which overrides all others.</param>
     public static TopicWindow Load(
-        TopicConfiguration topic, LocalClock timeZone, ReadOnlySpan<byte> state, Func<int, byte[]?>? extraRow = null) =>
-        Load(StandaloneContext(topic, timeZone), state, extraRow);
+        TopicConfiguration topic, LocalClock timeZone, ReadOnlySpan<byte> state, Func<int, byte[]?>? extraRow = null, LocalClock? stationZone = null)
+    {
+        var context = StandaloneContext(topic, timeZone);
+        if (stationZone is not null) context.Times.Clock = stationZone;
+        return Load(context, state, extraRow);
+    }
+
+    /// <summary>Returns the window as a module call would see it at this time. If that needs an expiry, the result is a copy.</summary>
+    public static TopicWindow AsOf(TopicWindow window, LocalClock? stationZone, long nowMs)
+    {
+        var clockMs = window.Context.GroupClock.At(nowMs);
+        if (!window.MayBeOutdated(clockMs)) return window;
+        var copy = Load(window.Topic, window.Context.Clock, window.Save(), stationZone: stationZone);
+        copy.Expire(Math.Max(clockMs, window.AsOfMs));
+        return copy;
+    }
 
     internal static TopicWindow Load(WindowContext context, ReadOnlySpan<byte> state, Func<int, byte[]?>? extraRow = null)
     {

@@ -4,7 +4,7 @@ using Analytics.Actors.Tests;
 
 namespace Analytics.Actors.Integration.Faults;
 
-/// <summary>Asks stations while a node of the last release, which answers no questions, is in the cluster.</summary>
+/// <summary>Asks stations while a node of release 0.9, which answers no questions, is in the cluster. It needs 0.9 as the last release.</summary>
 [Trait(Suite.Trait, Suite.Faults)]
 public sealed class ClientUpgradeTests
 {

@@ -128,11 +128,12 @@ internal sealed class GridWindow : TopicWindow
         "too-many-keys",
         $"The window would hold {count} values of {Topic.Grid!.Keys}. The limit for this topic's window and series is {Plan.KeysMax}.")));
 
+    public override bool MayBeOutdated(long nowMs) => Topic.TtlMs is { } ttl && grid is not null && EffectiveMs(grid, grid.OldestRowMs) < nowMs - ttl;
+
     public override bool Expire(long nowMs)
     {
-        if (Topic.TtlMs is not { } ttl || grid is null) return false;
-        if (EffectiveMs(grid, grid.OldestRowMs) >= nowMs - ttl) return false;
-        DropOlder(grid, nowMs - ttl);
+        if (!MayBeOutdated(nowMs)) return false;
+        DropOlder(grid!, nowMs - Topic.TtlMs!.Value);
         return true;
     }
 

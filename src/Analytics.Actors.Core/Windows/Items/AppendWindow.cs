@@ -102,6 +102,14 @@ internal sealed class AppendWindow : EntryWindow
         return new WindowChange(changed, rejected ?? (IReadOnlyList<RejectedItem>)[]);
     }
 
+    public override bool MayBeOutdated(long nowMs)
+    {
+        if (Topic.TtlMs is not { } ttl) return false;
+        for (var index = 0; index < count; index++)
+            if (Entries[index].TimeMs < nowMs - ttl) return true;
+        return false;
+    }
+
     public override bool Expire(long nowMs)
     {
         if (Topic.TtlMs is not { } ttl || count == 0) return false;

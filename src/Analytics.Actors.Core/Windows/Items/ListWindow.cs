@@ -63,6 +63,9 @@ internal sealed class ListWindow(WindowContext context) : EntryWindow(context)
         return new WindowChange(changed, rejected ?? (IReadOnlyList<RejectedItem>)[]);
     }
 
+    public override bool MayBeOutdated(long nowMs) =>
+        Topic.TtlMs is { } ttl && !IsEmpty && (unorderedCount > 0 ? oldestMs : FirstMs()) < nowMs - ttl;
+
     public override bool Expire(long nowMs)
     {
         if (Topic.TtlMs is not { } ttl) return false;

@@ -120,20 +120,27 @@ internal sealed class MergeWindow : TopicWindow
     /// </summary>
     public override bool Expire(long nowMs)
     {
-        var before = asOfMs;
+        if (ChangesValidityBy(nowMs)) MarkChanged();
         asOfMs = Math.Max(asOfMs, nowMs);
-        foreach (ref readonly var update in HasValidity ? held.AsSpan() : [])
-        {
-            if (update.HasStartedAt(before) == update.HasStartedAt(asOfMs) && update.HasEndedAt(before) == update.HasEndedAt(asOfMs))
-                continue;
-            MarkChanged();
-            break;
-        }
-
         if (Topic.TtlMs is not { } ttl || !IsAnyIdleSince(nowMs - ttl)) return false;
         held = ActiveSince(nowMs - ttl);
         MarkChanged();
         return true;
+    }
+
+    public override bool MayBeOutdated(long nowMs) => ChangesValidityBy(nowMs) || (Topic.TtlMs is { } ttl && IsAnyIdleSince(nowMs - ttl));
+
+    private bool ChangesValidityBy(long nowMs)
+    {
+        if (!HasValidity || nowMs <= asOfMs) return false;
+        foreach (ref readonly var update in held.AsSpan())
+        {
+            var starts = update.HasStartedAt(asOfMs) != update.HasStartedAt(nowMs);
+            var ends = update.HasEndedAt(asOfMs) != update.HasEndedAt(nowMs);
+            if (starts || ends) return true;
+        }
+
+        return false;
     }
 
     // The last update of a device is its newest. Usually no update is older than the given time.

@@ -169,9 +169,11 @@ internal sealed class SecondsWindow : TopicWindow
     }
 
     /// <summary>Drops expired delivered orders. The open second never expires before its delivery.</summary>
+    public override bool MayBeOutdated(long nowMs) => !closed.IsEmpty && nowMs - closed.NewestTimeMs > Topic.TtlMs;
+
     public override bool Expire(long nowMs)
     {
-        if (Topic.TtlMs is not { } ttl || closed.IsEmpty || nowMs - closed.NewestTimeMs <= ttl) return false;
+        if (!MayBeOutdated(nowMs)) return false;
         closed.Orders.Release(Context.Pool);
         closed = default;
         delivered = null;

@@ -163,9 +163,11 @@ internal sealed class SampleWindow : TopicWindow
         return new WindowChange(true, []) { Triggers = HasInput && (!isWarm || IsOnClock) };
     }
 
+    public override bool MayBeOutdated(long nowMs) => !IsEmpty && nowMs - newestMs > Topic.TtlMs;
+
     public override bool Expire(long nowMs)
     {
-        if (IsEmpty || Topic.TtlMs is not { } ttlMs || nowMs - newestMs <= ttlMs) return false;
+        if (!MayBeOutdated(nowMs)) return false;
         samples = new SampleSet(Context.Samples.Buffers);
         newestMs = Never;
         oldestMs = long.MaxValue;

@@ -40,6 +40,12 @@ internal sealed class QuestionAsker(NodeHost node, TimeProvider time)
             var answer = await RepeatAsync(question, answering, cancellation).ConfigureAwait(false);
             return answer.Refusal is { } refusal ? throw Unavailable(question, refusal.Reason, refusal.Overloaded) : answer;
         }
+        catch (OperationCanceledException)
+        {
+            // Otherwise, callers with a short timeout would keep the station's node busy with answers that nobody waits for.
+            CurrentPort()?.Tell(new Question { Number = question.Number, Shard = question.Shard, Canceled = true }, ActorRefs.NoSender);
+            throw;
+        }
         finally
         {
             lock (gate) open.Remove(question.Number);

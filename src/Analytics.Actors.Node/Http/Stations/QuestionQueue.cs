@@ -3,6 +3,7 @@ using Akka.Actor;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Cluster;
+using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Membership.Questions;
 
@@ -26,7 +27,7 @@ internal sealed class QuestionQueue
     private readonly Channel<Asked> queue = Channel.CreateUnbounded<Asked>(new UnboundedChannelOptions { SingleReader = true });
 
     // The questions in the queue and in the current round.
-    private readonly HashSet<(IActorRef Asker, long Number)> waiting = [];
+    private readonly Dictionary<(IActorRef Asker, long Number), Asked> waiting = [];
     private readonly IShardAccess node;
     private readonly IClusterStore store;
     private readonly QuestionBudget budget;
@@ -48,10 +49,11 @@ internal sealed class QuestionQueue
         var asked = new Asked(question, asker);
         lock (waiting)
         {
-            if (waiting.Contains(asked.Key)) return;
+            if (waiting.TryGetValue(asked.Key, out var earlier)) earlier.IsCanceled |= question.Canceled;
+            if (earlier is not null || question.Canceled) return;
             if (waiting.Count < WaitingMax)
             {
-                waiting.Add(asked.Key);
+                waiting.Add(asked.Key, asked);
                 queue.Writer.TryWrite(asked);
                 return;
             }
@@ -67,7 +69,8 @@ internal sealed class QuestionQueue
         List<Asked> round = [];
         while (await queue.Reader.WaitToReadAsync().ConfigureAwait(false))
         {
-            while (round.Count < RoundMax && queue.Reader.TryRead(out var asked)) round.Add(asked);
+            Fill(round);
+            if (round.Count == 0) continue;
             var isStoreAvailable = await TryAnswerAsync(round).ConfigureAwait(false);
             lock (waiting)
             {
@@ -77,6 +80,18 @@ internal sealed class QuestionQueue
             round.Clear();
             budget.Spend(isStoreAvailable ? QuestionBudget.Round : StoreRetryDelay);
             await budget.RepayAsync().ConfigureAwait(false);
+        }
+    }
+
+    private void Fill(List<Asked> round)
+    {
+        lock (waiting)
+        {
+            while (round.Count < RoundMax && queue.Reader.TryRead(out var asked))
+            {
+                if (asked.IsCanceled) waiting.Remove(asked.Key);
+                else round.Add(asked);
+            }
         }
     }
 
@@ -108,23 +123,29 @@ internal sealed class QuestionQueue
     }
 
     // Returns null if this node does not run the shard.
-    private async Task<CapturedStation?> CaptureAsync(Question question) => node.Shards is { } shards
-        ? await shards.AskShard(
-            new ShardId(question.Shard), shard => StationViews.CaptureState(shard, question.Station) ?? StationViews.ShardContext(shard, question.Station))
-            .ConfigureAwait(false)
-        : null;
+    private async Task<Found?> CaptureAsync(Question question) =>
+        node.Shards is { } shards ? await shards.AskShard(new ShardId(question.Shard), shard => Find(shard, question.Station)).ConfigureAwait(false) : null;
 
-    private async Task<Answer?> FindAnswerAsync(Question question, Task<CapturedStation?> capture, IReadOnlyList<ShardOwnerRow> owners)
+    private static Found? Find(Shard? shard, string id)
+    {
+        if (shard is null) return null;
+        // The store can still have the rows of a resident station that has become empty.
+        return shard.Stations.ContainsKey(id)
+            ? new Found(shard.Id, shard.Epoch, Resident: StationViews.CaptureState(shard, id))
+            : new Found(shard.Id, shard.Epoch, StoredContext: StationViews.ShardContext(shard, id));
+    }
+
+    private async Task<Answer?> FindAnswerAsync(Question question, Task<Found?> capture, IReadOnlyList<ShardOwnerRow> owners)
     {
         try
         {
-            if (await capture.ConfigureAwait(false) is not { } captured) return null;
-            var isOwner = owners.Contains(new ShardOwnerRow(captured.Shard, node.Options.NodeId, captured.Epoch, IsReleased: false));
+            if (await capture.ConfigureAwait(false) is not { } found) return null;
+            var isOwner = owners.Contains(new ShardOwnerRow(found.Shard, node.Options.NodeId, found.Epoch, IsReleased: false));
             if (!isOwner) return null;
-            if (captured.IsInMemory) return StationAnswers.Of(node, question, captured);
+            if (found.StoredContext is not { } context) return StationAnswers.Of(node, question, found.Resident);
             budget.Spend(QuestionBudget.StoredStation);
-            var rows = await node.Stored.StationAsync(captured.Shard, captured.Id).ConfigureAwait(false);
-            return StationAnswers.Of(node, question, StationViews.Restore(node, captured, rows));
+            var rows = await node.Stored.StationAsync(found.Shard, question.Station).ConfigureAwait(false);
+            return StationAnswers.Of(node, question, StationViews.Restore(node, context, rows));
         }
         catch (Exception failure) when (!IsTemporary(failure))
         {
@@ -145,8 +166,13 @@ internal sealed class QuestionQueue
         asked.Asker.Tell(answer, ActorRefs.NoSender);
     }
 
+    /// <param name="StoredContext">Set if the station must be read from the store.</param>
+    private sealed record Found(ShardId Shard, Epoch Epoch, CapturedStation? Resident = null, CapturedStation? StoredContext = null);
+
     private sealed record Asked(Question Question, IActorRef Asker)
     {
         public (IActorRef, long) Key => (Asker, Question.Number);
+
+        public bool IsCanceled { get; set; }
     }
 }

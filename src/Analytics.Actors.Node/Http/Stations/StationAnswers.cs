@@ -33,12 +33,15 @@ internal static class StationAnswers
 
     private static SnapshotData SnapshotOf(INodeInfo node, CapturedStation station)
     {
-        var snapshot = new SnapshotData { Station = station.Id, Node = node.Options.NodeId, Paused = station.IsPaused, PendingCalls = station.Calls.Count };
+        var snapshot = new SnapshotData
+        {
+            Station = station.Id, Node = node.Options.NodeId, Paused = station.IsPaused, PendingCalls = station.Calls.Count + station.StoredCalls,
+        };
         foreach (var window in station.Windows.Where(window => !window.IsEmpty)) snapshot.Windows[window.Topic] = WindowOf(window);
         foreach (var state in station.States.Where(state => state.Json.Length > 0)) snapshot.States[state.Name] = Wrap(state.Json);
         foreach (var (module, call) in station.LastCalls) snapshot.Outcomes[module] = OutcomeOf(call);
-        // The shard may still remember the calls from before a passivation, without their results.
-        foreach (var recent in station.Recent.Where(recent => recent.Attempt > 0))
+        // The shard may still remember the outcomes from before a passivation, newest first and without their results.
+        foreach (var recent in station.Recent)
             snapshot.Outcomes.TryAdd(recent.Module, OutcomeOf(new EndedCall(recent.AtMs, recent.Outcome, recent.Reason)));
         return snapshot;
     }

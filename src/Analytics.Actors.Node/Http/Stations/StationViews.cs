@@ -34,6 +34,9 @@ internal sealed record CapturedWindow(string Topic, bool IsEmpty, long Bytes, lo
     /// <summary>The arrival time of the window's last record in milliseconds, or null if it is unknown.</summary>
     public long? ArrivedMs { get; init; }
 
+    /// <summary>The module whose results the window holds, or null.</summary>
+    public string? OutputOf { get; init; }
+
     /// <summary>Whether the last record was skipped and changed nothing.</summary>
     public bool IsSkipped { get; init; }
 
@@ -63,6 +66,9 @@ internal sealed record CapturedStation(
 {
     /// <summary>The latest results that no window holds, since the current owner took over the shard.</summary>
     public IReadOnlyList<(string Module, ReadOnlyMemory<byte> Json)> Results { get; init; } = [];
+
+    /// <summary>The pending calls of a station that is not in memory.</summary>
+    public int StoredCalls { get; init; }
 
     /// <summary>The last call of each module since the station was loaded.</summary>
     public IReadOnlyList<(string Module, EndedCall Call)> LastCalls { get; init; } = [];
@@ -170,7 +176,7 @@ internal static class StationViews
         if (shard is null || !shard.Stations.TryGetValue(id, out var station) || station.IsEmpty) return null;
         return new CapturedStation(
             id, shard.Id, shard.Epoch, true, station.IsPaused, OpenCall.Of(station.Calls.Queues), [],
-            [.. station.Windows.All.Values.Select(Capture)], Globals(shard))
+            [.. station.Windows.All.Values.Select(window => CaptureNow(window, station.Windows.Clock))], Globals(shard))
         {
             IsDeviceOnly = station.IsDeviceOnly,
             DeviceEntries = station.Device?.EntriesOf(id) ?? [],
@@ -193,10 +199,11 @@ internal static class StationViews
     /// <summary>Restores the snapshot of a passivated station from its stored rows. Returns null if there are no rows.</summary>
     public static CapturedStation? Restore(INodeInfo node, CapturedStation context, IReadOnlyList<EntityState> rows)
     {
-        // Pending calls are not restored here, because the shard loads stations with pending calls soon after a takeover.
+        // Pending calls are only counted here, because the shard loads their stations soon after a takeover.
         if (rows.Count == 0) return null;
         var pipeline = node.Pipeline;
-        var windows = StationRows.LoadWindows(rows, pipeline).ToList();
+        var zone = StationRows.ZoneOf(rows, pipeline);
+        var windows = StationRows.LoadWindows(rows, pipeline, zone).ToList();
         var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         foreach (var window in windows) window.Expire(Math.Min(nowMs, context.ClockLimitOf?.Invoke(pipeline, window.Topic) ?? nowMs));
         var isPaused = rows.Any(row => row.Kind == EntityKind.Station && StationRows.IsPaused(row));
@@ -204,6 +211,8 @@ internal static class StationViews
         return context with
         {
             IsPaused = isPaused,
+            Clock = zone,
+            StoredCalls = rows.Where(row => row.Kind == EntityKind.Station).Sum(StationRows.CountCalls),
             Scores = ScoresOf(rows.Select(row => ForecastRows.Read(row, node.Pipeline)).OfType<StationForecast>()),
             States = [.. rows.Select(ModuleStateRows.Read).OfType<ModuleState>()],
             Windows = windows.ConvertAll(Capture),
@@ -248,8 +257,12 @@ internal static class StationViews
                 [.. held.Where(window => window.Fragment is not null).Select(window => KeyValuePair.Create(window.Topic, Age(window.NewestMs, now) ?? 0))],
             FilledPeriods = [.. held.Where(window => window.Fragment?.FilledPeriods is not null)
                 .Select(window => KeyValuePair.Create(window.Topic, window.Fragment!.FilledPeriods!.Value))],
+            StaleTopics = [.. held.Where(window => window.Fragment is not null && IsStale(window)).Select(window => window.Topic)],
             Overwritten = ModuleInput.FindOverwritten(fragments),
         }) { State = station.StateOf(module.Name) };
+
+        bool IsStale(CapturedWindow window) => station.LastCalls.Any(
+            last => last.Module == window.OutputOf && module.DependsOn.Contains(last.Module) && last.Call.Result.IsEmpty);
     }
 
     // The groups are immutable, so the function can run on any thread. During a reconfiguration, the slowest clock applies.
@@ -397,15 +410,22 @@ internal static class StationViews
 
     private static double? Age(long? thenMs, long nowMs) => thenMs is { } then ? Math.Max(0, nowMs - then) / 1000.0 : null;
 
-    private static List<CapturedWindow> Globals(Shard shard) => shard.Globals.Values.Select(Capture).ToList();
+    private static List<CapturedWindow> Globals(Shard shard) => [.. shard.Globals.Values.Select(window => CaptureNow(window, stationZone: null))];
+
+    // Only a call or a sweep expires a window, and lets the next tariff take effect.
+    private static CapturedWindow CaptureNow(TopicWindow window, LocalClock? stationZone) =>
+        Capture(TopicWindows.AsOf(window, stationZone, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())) with
+        {
+            ArrivedMs = window.LastRecordMs > 0 ? window.LastRecordMs : null,
+            IsSkipped = window.WasLastSkipped,
+        };
 
     /// <summary>Captures a snapshot of a window. If shaping fails, the snapshot contains the reason.</summary>
     public static CapturedWindow Capture(TopicWindow window)
     {
         var captured = new CapturedWindow(window.Topic.Name, window.IsEmpty, window.SizeBytes, window.NewestTimeMs, null, null)
         {
-            ArrivedMs = window.LastRecordMs > 0 ? window.LastRecordMs : null,
-            IsSkipped = window.WasLastSkipped,
+            OutputOf = window.Topic.OutputOf,
             Lacking = window.MissingSeries,
             Guns = CapturedGuns.Of(window),
             FirstPeriod = window is { IsEmpty: false, HasInput: false, ClosedPeriodEndMs: { } closedMs }

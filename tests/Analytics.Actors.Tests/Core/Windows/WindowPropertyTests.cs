@@ -73,6 +73,22 @@ public class WindowPropertyTests
         }).Check(TestSeed.Config);
 
     [Fact]
+    public void A_view_at_a_later_time_equals_the_expired_window_and_changes_nothing() =>
+        Prop.ForAll(Steps.ArrayOf().ToArbitrary(), Gen.Elements(0L, 60_000, 3_600_000, 86_400_000, 4_000_000_000).ToArbitrary(), (steps, laterMs) =>
+        {
+            var nowMs = BaseMs + steps.Sum(step => (long)step.LaterMs) + laterMs;
+            foreach (var window in Run(steps).Windows)
+            {
+                var (version, saved) = (window.Version, window.Save());
+                var viewed = TopicWindows.AsOf(window, stationZone: null, nowMs).TryShape()?.ToJsonObject();
+                window.Version.ShouldBe(version);
+                window.Save().ShouldBe(saved);
+                window.Expire(nowMs);
+                viewed.ShouldBe(window.TryShape()?.ToJsonObject(), window.Topic.Name);
+            }
+        }).Check(TestSeed.Config);
+
+    [Fact]
     public void Saving_and_loading_in_the_middle_changes_nothing() =>
         Prop.ForAll(Steps.ArrayOf().ToArbitrary(), Gen.Choose(0, 30).ToArbitrary(), (steps, at) =>
         {

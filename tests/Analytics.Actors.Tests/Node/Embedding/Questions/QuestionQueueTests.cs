@@ -59,5 +59,26 @@ public sealed class QuestionQueueTests() : TestKit($"{TestActorSystem.Hocon}\nak
         queue.Close();
     }
 
+    [Fact]
+    public async Task A_canceled_question_gets_no_answer()
+    {
+        await using var test = await ClientFixture.StartAsync();
+        var queue = new QuestionQueue(new NodeFacade(test.Node), test.Node.Context.Dependencies.Store, TimeProvider.System);
+        using var released = new ManualResetEventSlim();
+        _ = test.Node.Running!.Shards.AskShard(new ShardId(0), _ => released.Wait(Waiting.Timeout));
+        // The first round takes at most this many questions, and then waits for the shard.
+        for (var number = 0; number < 32; number++) queue.Accept(QuestionOf(number), ActorRefs.Nobody);
+        foreach (var number in new[] { 100, 101 }) queue.Accept(QuestionOf(number), TestActor);
+        queue.Accept(new Question { Number = 100, Canceled = true }, TestActor);
+        queue.Accept(new Question { Number = 99, Canceled = true }, TestActor);
+        released.Set();
+        queue.Close();
+
+        await queue.Completion.EventuallyAsync();
+        TestActor.Tell("end", ActorRefs.NoSender);
+        (await ExpectMsgAsync<Answer>()).Number.ShouldBe(101);
+        await ExpectMsgAsync("end");
+    }
+
     private static Question QuestionOf(long number) => new() { Number = number, Station = "S1" };
 }

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Node.Embedding;
 using Analytics.Actors.Node.Embedding.Questions;
 using Analytics.Actors.Node.Hosting.Loop;
@@ -61,19 +62,13 @@ public sealed class StationQuestionTests
         await using var test = await StartAsync(configure: services => services.AddAnalytics(node => node.Settings["limits.entities"] = "1"));
         await test.SendAsync(("S1", 10));
         await test.SettledAsync("S1");
-        await Waiting.UntilAsync(async () =>
-        {
-            await test.SendAsync(("S2", 1));
-            return !await IsResidentAsync();
-        }, () => Task.FromResult("S1 is passivated"));
+        await PassivateAsync(test, "S1");
 
         var station = await test.Client.GetStationAsync("S1", test.Timeout);
         station!.GetState<Running>("total")!.Kw.ShouldBe(10);
         station.Outcomes["total"].Kind.ShouldBe(OutcomeKind.Result);
         (await test.Client.GetInputAsync<Power>("S1", "total", test.Timeout)).ShouldBe(new Power(10));
-        (await IsResidentAsync()).ShouldBeFalse();
-
-        Task<bool> IsResidentAsync() => test.Node.Running!.Shards.AskShard(new ShardId(0), shard => shard!.Stations.ContainsKey("S1"));
+        (await IsResidentAsync(test, "S1")).ShouldBeFalse();
     }
 
     [Fact]
@@ -117,6 +112,77 @@ public sealed class StationQuestionTests
     }
 
     [Fact]
+    public async Task A_tariff_takes_effect_and_data_expires_without_a_call()
+    {
+        const string Pipeline = """
+            {
+              "topics": {
+                "METERS": { "envelope": "list" },
+                "TARIFF": { "scope": "global", "triggers": false, "mode": "merge", "shape": { "kind": "tariff", "from": "start" }, "fields": ["price"] },
+                "WEATHER": { "scope": "global", "triggers": false, "ttl": "1s", "fields": ["celsius"] }
+              },
+              "modules": { "total": { "topics": ["METERS", "TARIFF", "WEATHER"], "requires": ["METERS"] } }
+            }
+            """;
+        await using var test = await StartAsync(Pipeline);
+        await test.SendAsync(("S1", 1));
+        await test.SettledAsync("S1");
+        await test.Host.SendAsync("WEATHER", """{"celsius": 7}""");
+        await test.Host.SendAsync("TARIFF", JsonSerializer.Serialize(new { price = 1, start = DateTimeOffset.UtcNow.AddDays(-1) }));
+        await test.Host.SendAsync("TARIFF", JsonSerializer.Serialize(new { price = 2, start = DateTimeOffset.UtcNow.AddSeconds(1) }));
+
+        Conditions? input = null;
+        await Waiting.UntilAsync(
+            async () => (input = await test.Client.GetInputAsync<Conditions>("S1", "total", test.Timeout)) == new Conditions(Price: 2, Celsius: null),
+            () => Task.FromResult($"the next tariff without weather, but the input is {input}"));
+    }
+
+    [Fact]
+    public async Task A_passivated_station_has_the_input_and_the_outcomes_that_it_had_in_memory()
+    {
+        const string Pipeline = """
+            {
+              "timeZone": "UTC", "stationTimeZone": { "topic": "SITES", "member": "zone" },
+              "topics": {
+                "SITES": { "envelope": "list" },
+                "METERS": { "envelope": "list" },
+                "SAMPLES": {
+                  "envelope": "list", "time": "at", "mode": "merge", "window": 2, "period": "1h", "openPeriod": true,
+                  "shape": { "kind": "grid", "times": "times", "rowSeries": [{ "from": "volts", "kind": "gauge" }] }
+                }
+              },
+              "modules": { "total": { "topics": ["METERS"] }, "follower": { "dependsOn": ["total"] }, "grid": { "topics": ["SAMPLES"] } }
+            }
+            """;
+        await using var test = await StartAsync(Pipeline, services => services
+            .AddModule<Follower>("follower").AddModule<Follower>("grid").AddAnalytics(node => node.Settings["limits.entities"] = "1"));
+        await test.Host.SendAsync("SITES", """[{"stationId": "S1", "zone": "+09:00"}]""");
+        await test.Host.SendAsync("SAMPLES", JsonSerializer.Serialize(new[] { new { stationId = "S1", at = DateTimeOffset.UtcNow, volts = 400 } }));
+        await test.SendAsync(("S1", 1));
+        await test.SendAsync(("S1", 0));
+        (await test.SettledAsync("S1")).Outcomes["follower"].Kind.ShouldBe(OutcomeKind.NoResult);
+        (await test.Client.GetInputAsync<ModuleInput>("S1", "follower", test.Timeout))!.Quality.StaleTopics.ShouldBe(["MODULE-OUTPUT-TOTAL"]);
+        var resident = await test.Client.GetInputAsync<Grid>("S1", "grid", test.Timeout);
+
+        await PassivateAsync(test, "S1");
+        (await test.Client.GetInputAsync<Grid>("S1", "grid", test.Timeout))!.Times.ShouldBe(resident!.Times);
+        (await test.SettledAsync("S1")).Outcomes["follower"].Kind.ShouldBe(OutcomeKind.NoResult);
+    }
+
+    [Fact]
+    public async Task A_forgotten_station_is_unknown_and_returns_without_its_results()
+    {
+        await using var test = await StartAsync(Meters.Replace("\"METERS\": {", "\"NOTES\": { \"envelope\": \"list\" }, \"METERS\": {"));
+        await test.SendAsync(("S1", 10));
+        await test.SettledAsync("S1");
+        await test.Node.Running!.Admin.Stations.ExecuteAsync("S1", StationCommand.Forget, "a test");
+        (await test.Client.GetStationAsync("S1", test.Timeout)).ShouldBeNull();
+
+        await test.Host.SendAsync("NOTES", """[{"stationId": "S1", "note": "new"}]""");
+        (await test.SettledAsync("S1")).Outcomes.ShouldBeEmpty();
+    }
+
+    [Fact]
     public async Task A_flood_is_refused_and_the_open_questions_are_answered()
     {
         await using var test = await StartAsync();
@@ -155,6 +221,25 @@ public sealed class StationQuestionTests
         await test.DisposeAsync();
         await Should.ThrowAsync<OperationCanceledException>(() => reading.EventuallyAsync());
         (await Should.ThrowAsync<StationUnavailableException>(() => client.GetStationAsync("S1"))).Message.ShouldContain("has stopped");
+    }
+
+    private static Task<bool> IsResidentAsync(ClientFixture test, string station) =>
+        test.Node.Running!.Shards.AskShard(new ShardId(0), shard => shard!.Stations.ContainsKey(station));
+
+    // The shard keeps only one station in memory.
+    private static Task PassivateAsync(ClientFixture test, string station) => Waiting.UntilAsync(async () =>
+    {
+        await test.SendAsync(("OTHER", 1));
+        return !await IsResidentAsync(test, station);
+    }, () => Task.FromResult($"{station} is passivated"));
+
+    private sealed record Conditions(double? Price, double? Celsius);
+
+    private sealed record Grid(DateTime[] Times);
+
+    private sealed class Follower
+    {
+        public object Call(ModuleInput input) => new { input.Station };
     }
 
     private sealed record PlanInput(string StationId, double[] Kw, string Zone, DataQuality Quality);

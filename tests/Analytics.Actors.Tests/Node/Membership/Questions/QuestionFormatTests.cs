@@ -18,7 +18,7 @@ public class QuestionFormatTests
             States = { ["m"] = Json },
             Outcomes = { ["m"] = new OutcomeData { Kind = OutcomeData.Types.Kind.Error, TimeMs = 4, Reason = "r", Result = Json } },
         };
-        Check(new Question { Number = 1, Shard = 2, Station = "S", Module = "m" }, "question.v1", "080110021a015322016d");
+        Check(new Question { Number = 1, Shard = 2, Station = "S", Module = "m", Canceled = true }, "question.v1", "080110021a015322016d2801");
         Check(new Answer { Number = 1, NotFound = true }, "answer.v1", "08011001");
         Check(new Answer { Input = new InputData { Input = Json, State = Json } }, "answer.v1", "22080a027b7d12027b7d");
         Check(new Answer { Refusal = new Refusal { Reason = "r", Overloaded = true } }, "answer.v1", "2a050a01721001");
