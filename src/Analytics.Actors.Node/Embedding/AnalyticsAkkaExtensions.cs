@@ -29,7 +29,7 @@ public static class AnalyticsAkkaExtensions
 
     /// <summary>
     /// Returns <see cref="IAnalyticsClient.ReadUploadsAsync"/> as a source. Each materialization is one reader. An upload is done when the next stage
-    /// requests another one, so a crash loses the uploads in the buffers of later stages. To avoid such buffers, process the uploads with a parallelism of 1.
+    /// requests another one. Do all its work in one stage with a parallelism of 1, directly after the source. A failure in a later stage loses the upload.
     /// </summary>
     public static Source<Upload<T>, NotUsed> UploadSource<T>(this IAnalyticsClient client, string module, string group)
     {

@@ -48,7 +48,8 @@ public sealed class StationSnapshot
         }
     }
 
-    /// <summary>Returns the result of a module's last call, or null if <see cref="Outcomes"/> has no result. It binds as in an upload.</summary>
+    /// <summary>Returns the result of a module's last call, or null if <see cref="Outcomes"/> has no result.</summary>
+    /// <remarks>The result binds as in an upload, but an optional property that matches no field causes no warning.</remarks>
     /// <exception cref="InvalidOperationException">The result does not fit <typeparamref name="T"/>. The message names the property.</exception>
     public T? GetResult<T>(string module)
         where T : class
@@ -56,7 +57,7 @@ public sealed class StationSnapshot
         if (Outcomes.GetValueOrDefault(module)?.Result is not { } result) return null;
         try
         {
-            return ResultBinder<T>.Shared.Bind(result, Id);
+            return ResultBinder<T>.Shared.BindResult(result, Id);
         }
         catch (BindingException wrong)
         {

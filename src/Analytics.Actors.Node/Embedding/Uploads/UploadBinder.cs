@@ -25,10 +25,8 @@ internal sealed class UploadBinder<T>(Action<string> warn)
         var root = document?.RootElement ?? default;
         try
         {
-            var isBatch = Text(Field(root, "batch_id")) is not null && ResultsOf(root) is { ValueKind: JsonValueKind.Array } items
-                && items.EnumerateArray().All(item => StationOf(item) is not null);
-            var isSingle = StationOf(root) is not null && Field(root, "output").ValueKind == JsonValueKind.Object;
-            if (Text(Field(root, "module")) is not null && (isBatch || isSingle)) return ReadStandard(record, root, isBatch);
+            var isBatch = IsBatch(record, root);
+            if (isBatch || IsSingle(record, root)) return ReadStandard(record, root, isBatch);
             return IsForeign(record) ? null : throw Mismatch(record, "it is the payload of a batch handler. Read it with ReadPayloadsAsync");
         }
         catch (InvalidOperationException)
@@ -41,12 +39,14 @@ internal sealed class UploadBinder<T>(Action<string> warn)
     {
         if (IsForeign(record)) return null;
         using var document = Parse(record) ?? throw Mismatch(record, "its value is no JSON. Read the topic with a Kafka client");
+        var root = document.RootElement;
+        var isSingle = IsSingle(record, root);
         return new Payload<T>
         {
-            Value = Bind(record, "", () => results.Bind(document.RootElement)),
-            BatchId = record.HeaderOf(Header.Batch),
-            Revision = int.TryParse(record.HeaderOf(Header.Revision), CultureInfo.InvariantCulture, out var revision) ? revision : 1,
-            IsComplete = record.HeaderOf(Header.Complete) == "true",
+            Value = Bind(record, "", () => results.Bind(root)),
+            BatchId = isSingle ? null : record.HeaderOf(Header.Batch),
+            Revision = RevisionHeaderOf(record) ?? RevisionOf(root),
+            IsComplete = isSingle || record.HeaderOf(Header.Complete) == "true",
             IsRecomputed = record.HeaderOf(Header.Recomputed) == "true",
             Origin = record.HeaderOf(Header.Origin),
             Partition = record.Partition.Partition,
@@ -55,6 +55,24 @@ internal sealed class UploadBinder<T>(Action<string> warn)
     }
 
     private static bool IsForeign(GroupRecord record) => record.HeaderOf(Header.Origin) is null;
+
+    private static int? RevisionHeaderOf(GroupRecord record) =>
+        int.TryParse(record.HeaderOf(Header.Revision), CultureInfo.InvariantCulture, out var revision) ? revision : null;
+
+    private static bool Has(JsonElement parent, string name, JsonValueKind kind) => Field(parent, name).ValueKind == kind;
+
+    private static bool IsBatch(GroupRecord record, JsonElement root)
+    {
+        var hasIds = Has(root, "module", JsonValueKind.String) && Has(root, "batch_id", JsonValueKind.String);
+        var hasResults = ResultsOf(root) is { ValueKind: JsonValueKind.Array } items
+            && items.EnumerateArray().All(item => Has(item, "station_id", JsonValueKind.String));
+        // A handler's payload can resemble an upload, and leave out the stations without a result.
+        var listsAllStations = Has(root, "failed", JsonValueKind.Array) && Has(root, "missing", JsonValueKind.Array);
+        return hasIds && hasResults && (listsAllStations || IsForeign(record));
+    }
+
+    private static bool IsSingle(GroupRecord record, JsonElement root) => RevisionHeaderOf(record) is null
+        && Has(root, "module", JsonValueKind.String) && Has(root, "station_id", JsonValueKind.String) && Has(root, "output", JsonValueKind.Object);
 
     private static JsonDocument? Parse(GroupRecord record)
     {
@@ -121,7 +139,7 @@ internal sealed class UploadBinder<T>(Action<string> warn)
             Window = WindowOf(root),
             RecordTime = TimeOf(Field(root, "record_timestamp")),
             BatchId = Text(Field(root, "batch_id")),
-            Revision = RevisionOf(root),
+            Revision = RevisionHeaderOf(record) ?? RevisionOf(root),
             // Single results and the uploads of early releases lack the header.
             IsComplete = record.HeaderOf(Header.Complete) is { } complete ? complete == "true" : missingCount == 0,
             IsRecomputed = record.HeaderOf(Header.Recomputed) == "true" || Field(root, "recomputed").ValueKind == JsonValueKind.True,
@@ -138,8 +156,8 @@ internal sealed class UploadBinder<T>(Action<string> warn)
         var usualVersion = Field(root, "version");
         var usualStart = Field(root, "forecast_start");
         return isBatch
-            ? [.. ResultsOf(root).EnumerateArray().Select(item => EntryOf(StationOf(item)!, () => results.Bind(item)))]
-            : [EntryOf(StationOf(root)!, () => results.Bind(Field(root, "output"), StationOf(root)!))];
+            ? [.. ResultsOf(root).EnumerateArray().Select(item => EntryOf(StationOf(item)!, () => results.BindItem(item)))]
+            : [EntryOf(StationOf(root)!, () => results.BindResult(Field(root, "output"), StationOf(root)!))];
 
         UploadEntry<T> EntryOf(string station, Func<T> bind) => new()
         {

@@ -12,12 +12,14 @@ internal sealed class DictionaryReader(Type concrete, Type keyType, Elements val
 {
     public override bool Accepts(InputField field) => field is { ListDepth: 0, Type: FieldType.Any or FieldType.Object };
 
-    protected override object Convert(JsonElement value)
+    /// <param name="skippedKey">The key that is no entry, or null.</param>
+    public object ReadWithout(JsonElement value, string? skippedKey)
     {
         if (value.ValueKind != JsonValueKind.Object) throw BindingException.WrongType(value, Type);
         var entries = (IDictionary)Activator.CreateInstance(Type)!;
         foreach (var entry in value.EnumerateObject())
         {
+            if (entry.Name == skippedKey) continue;
             var key = KeyOf(entry.Name);
             // "1" and "01" are one number.
             if (key is null || (key is not string && entries.Contains(key)))
@@ -27,6 +29,8 @@ internal sealed class DictionaryReader(Type concrete, Type keyType, Elements val
 
         return entries;
     }
+
+    protected override object Convert(JsonElement value) => ReadWithout(value, skippedKey: null);
 
     private object? KeyOf(string name)
     {

@@ -31,10 +31,13 @@ internal sealed class ResultBinder<T>
     /// <exception cref="BindingException">The value does not fit.</exception>
     public T Bind(JsonElement value) => (T)(reader.Read(value) ?? throw BindingException.Missing(typeof(T)));
 
-    /// <summary>Binds a result as the upload of a batch has it, with the field <c>station_id</c>.</summary>
-    public T Bind(JsonElement result, string station)
+    /// <summary>Binds a result as the upload of a batch has it. A dictionary gets only the entries that the module has returned.</summary>
+    public T BindItem(JsonElement item) => reader is DictionaryReader dictionary ? (T)dictionary.ReadWithout(item, "station_id") : Bind(item);
+
+    /// <summary>Binds a result that lacks the field <c>station_id</c> like one that has it.</summary>
+    public T BindResult(JsonElement result, string station)
     {
         using var item = ValueReader.Parse(UploadWriter.Item(station, JsonMarshal.GetRawUtf8Value(result).ToArray()));
-        return Bind(item.RootElement);
+        return BindItem(item.RootElement);
     }
 }

@@ -98,6 +98,26 @@ public class UploadBinderTests
     }
 
     [Theory]
+    [InlineData("""{"batch_id": "b", "module": "charge", "results": [{"station_id": "S1", "amount": 1}]}""")]
+    [InlineData("""{"station_id": "S1", "module": "charge", "output": {"amount": 1}}""")]
+    public void A_payload_that_resembles_an_upload_is_no_upload(string value) =>
+        Should.Throw<UploadFormatException>(() => Read<Cost>(value, Origin, "aa-revision=2")).Message.ShouldContain("ReadPayloadsAsync");
+
+    [Fact]
+    public void A_single_result_has_the_same_metadata_as_a_whole_value()
+    {
+        var record = RecordOf(Encoding.UTF8.GetBytes(Single), [Origin, "aa-batch=charge:2025-11-04T03:00:00Z"]);
+        var whole = new UploadBinder<JsonElement>(warnings.Add).ReadPayload(record)!;
+        (whole.BatchId, whole.Revision, whole.IsComplete).ShouldBe((null, 3, true));
+    }
+
+    [Theory]
+    [InlineData(Revision)]
+    [InlineData(Single)]
+    public void A_dictionary_has_only_the_entries_of_the_module(string value) =>
+        Read<Dictionary<string, double>>(value, Origin)!.Stations[0].Result.Keys.ShouldBe(["amount"]);
+
+    [Theory]
     [InlineData("")]
     [InlineData("not JSON")]
     [InlineData("[1]")]
