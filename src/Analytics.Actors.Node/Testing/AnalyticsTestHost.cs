@@ -26,7 +26,7 @@ public sealed class AnalyticsTestHost : IAsyncDisposable
 
     private readonly DirectoryInfo folder;
     private readonly EmbeddedBroker broker;
-    private readonly IProducer<byte[]?, byte[]> producer;
+    private readonly IProducer<byte[]?, byte[]?> producer;
     private IHost? host;
     private bool isDisposed;
 
@@ -40,7 +40,7 @@ public sealed class AnalyticsTestHost : IAsyncDisposable
         broker = EmbeddedBroker.Start(topics: topics.Distinct().ToDictionary(topic => topic, _ => 1));
         broker.FormGroupsAtOnce();
         var options = KafkaClientOptions.ForEmbeddedBroker(broker.BootstrapServers);
-        producer = new ProducerBuilder<byte[]?, byte[]>(options.ForProducer("test")).SetLogHandler((_, _) => { }).Build();
+        producer = new ProducerBuilder<byte[]?, byte[]?>(options.ForProducer("test")).SetLogHandler((_, _) => { }).Build();
         folder = Directory.CreateTempSubdirectory("analytics-test-");
     }
 
@@ -49,6 +49,9 @@ public sealed class AnalyticsTestHost : IAsyncDisposable
 
     /// <summary>Gets the client that asks the stations and reads the uploads.</summary>
     public IAnalyticsClient Client => Services.GetRequiredService<IAnalyticsClient>();
+
+    /// <summary>Gets the address of the broker, for a Kafka client that sends binary values or headers.</summary>
+    public string BootstrapServers => broker.BootstrapServers;
 
     private NodeHost Node => Services.GetRequiredService<AnalyticsService>().Node!;
 
@@ -78,29 +81,34 @@ public sealed class AnalyticsTestHost : IAsyncDisposable
 
     /// <summary>Sends a record, and waits until its stations have received it. The module calls that it triggers may still be running.</summary>
     /// <param name="topic">A Kafka topic that the pipeline reads.</param>
-    /// <param name="value">The record's value, usually JSON.</param>
+    /// <param name="value">The record's value, usually JSON. Null sends a tombstone.</param>
     /// <param name="key">The record's key, or null.</param>
     /// <param name="timestamp">The record's Kafka timestamp. The default is the current time.</param>
     /// <exception cref="ArgumentException">The pipeline does not read the topic.</exception>
     /// <exception cref="InvalidOperationException">The node has stopped.</exception>
-    public async Task SendAsync(string topic, string value, string? key = null, DateTimeOffset? timestamp = null, CancellationToken cancellation = default)
+    public async Task SendAsync(string topic, string? value, string? key = null, DateTimeOffset? timestamp = null, CancellationToken cancellation = default)
     {
-        ArgumentNullException.ThrowIfNull(value);
         ObjectDisposedException.ThrowIf(isDisposed, this);
         var sources = Node.Pipeline.SourceTopics.Select(source => source.Name).ToList();
         if (!sources.Contains(topic))
             throw new ArgumentException($"The pipeline does not read the topic \"{topic}\". It reads {string.Join(", ", sources)}.", nameof(topic));
-        var message = new Message<byte[]?, byte[]>
+        var message = new Message<byte[]?, byte[]?>
         {
             Key = key is null ? null : Encoding.UTF8.GetBytes(key),
-            Value = Encoding.UTF8.GetBytes(value),
+            Value = value is null ? null : Encoding.UTF8.GetBytes(value),
             Timestamp = timestamp is { } time ? new Timestamp(time) : Timestamp.Default,
         };
         var sent = await producer.ProduceAsync(topic, message, cancellation).ConfigureAwait(false);
         await WaitAsync(() => Node.Running!.Shards.AskShard(new(0), HasApplied), cancellation).ConfigureAwait(false);
 
-        bool HasApplied(Shard? shard) =>
-            shard is { ArrivalCount: 0 } && shard.Positions.GetValueOrDefault(new CorePartition(topic, 0))?.Next > sent.Offset.Value;
+        bool HasApplied(Shard? shard)
+        {
+            if (shard is not { ArrivalCount: 0, Outputs: var outputs }) return false;
+            var hasRead = shard.Positions.GetValueOrDefault(new CorePartition(topic, 0))?.Next > sent.Offset.Value;
+            // A device forwards its items to their stations through the outbox.
+            var isForwarding = outputs.IsWaiting || outputs.Outbox.Count > outputs.Outbox.OutputCount;
+            return hasRead && !isForwarding;
+        }
     }
 
     /// <summary>Stops the node and the broker, and deletes the store.</summary>

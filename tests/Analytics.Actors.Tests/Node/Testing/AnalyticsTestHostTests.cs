@@ -24,6 +24,23 @@ public sealed class AnalyticsTestHostTests
     }
 
     [Fact]
+    public async Task A_station_has_the_record_of_its_device_when_it_has_been_sent()
+    {
+        await using var test = await ClientFixture.StartAsync("""
+            {
+              "lookups": { "sites": { "entries": { "C1": "S1" } } },
+              "topics": { "METERS": { "station": { "lookup": "sites", "by": "charger" } } },
+              "modules": { "total": { "topics": ["METERS"] } }
+            }
+            """);
+        for (var kw = 1; kw <= 20; kw++)
+        {
+            await test.Host.SendAsync("METERS", $$"""{"charger": "C1", "kw": {{kw}}}""", cancellation: test.Timeout);
+            (await test.Client.GetInputAsync<ClientFixture.Power>("S1", "total", test.Timeout))!.Kw.ShouldBe(kw);
+        }
+    }
+
+    [Fact]
     public async Task The_host_ignores_the_servers_of_the_application_and_leaves_no_files()
     {
         var test = await ClientFixture.StartAsync(configure: services => services.AddAnalytics(node =>
