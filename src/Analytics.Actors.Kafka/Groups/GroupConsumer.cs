@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Text;
 using Confluent.Kafka;
 using CorePartition = Analytics.Actors.Core.TopicPartition;
 
@@ -134,5 +133,5 @@ internal sealed record GroupRecord(CorePartition Partition, long Offset, byte[] 
         [.. (read.Message.Headers ?? []).Select(header => new RecordHeader(header.Key, header.GetValueBytes()))]);
 
     /// <summary>Returns the text of the last header with this name, or null.</summary>
-    public string? HeaderOf(string name) => Headers.LastOrDefault(header => header.Name == name).Value is { } value ? Encoding.UTF8.GetString(value) : null;
+    public string? HeaderOf(string name) => FetchedRecord.Find(Headers, name);
 }

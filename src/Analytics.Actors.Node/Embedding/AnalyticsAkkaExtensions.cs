@@ -3,7 +3,6 @@ using Akka.Actor;
 using Akka.Hosting;
 using Akka.Streams.Dsl;
 using Analytics.Actors.Node.Embedding.Questions;
-using Analytics.Actors.Node.Embedding.Uploads;
 
 namespace Analytics.Actors.Node.Embedding;
 
@@ -34,13 +33,14 @@ public static class AnalyticsAkkaExtensions
     public static Source<Upload<T>, NotUsed> UploadSource<T>(this IAnalyticsClient client, string module, string group)
     {
         ArgumentNullException.ThrowIfNull(client);
-        return new ReaderSource<Upload<T>>(client.ReadUploadsAsync<T>(module, group)).ToSource();
+        // Source.UnfoldResourceAsync would read ahead, because its own dispatcher puts a buffer behind it.
+        return Source.From(() => client.ReadUploadsAsync<T>(module, group));
     }
 
     /// <summary>Returns <see cref="IAnalyticsClient.ReadPayloadsAsync"/> as a source, with the rules of <see cref="UploadSource"/>.</summary>
     public static Source<Payload<T>, NotUsed> PayloadSource<T>(this IAnalyticsClient client, string module, string group)
     {
         ArgumentNullException.ThrowIfNull(client);
-        return new ReaderSource<Payload<T>>(client.ReadPayloadsAsync<T>(module, group)).ToSource();
+        return Source.From(() => client.ReadPayloadsAsync<T>(module, group));
     }
 }

@@ -2,7 +2,6 @@ using System.Text;
 using Akka.Streams;
 using Akka.Streams.Dsl;
 using Analytics.Actors.Node.Embedding;
-using Analytics.Actors.Node.Embedding.Uploads;
 using Confluent.Kafka;
 using Microsoft.Extensions.DependencyInjection;
 using static Analytics.Actors.Tests.Node.Embedding.ClientFixture;
@@ -90,44 +89,55 @@ public sealed class UploadReaderTests
         using var system = TestActorSystem.Create("source", "");
         var (processed, readAhead) = (0, 0);
         TaskCompletionSource reading = new(), returning = new(), closed = new();
-        var processing = new ReaderSource<int>(ReadAsync()).ToSource().SelectAsync(1, ProcessAsync);
+        var processing = new StubClient(ReadAsync()).UploadSource<int>("total", "test").SelectAsync(1, ProcessAsync);
         var backoff = RestartSettings.Create(Waiting.Timeout, Waiting.Timeout, 0);
-        var (killSwitch, done) = RestartSource.WithBackoff(() => processing, backoff)
-            .ViaMaterialized(KillSwitches.Single<int>(), Keep.Right).ToMaterialized(Sink.Ignore<int>(), Keep.Both).Run(system.Materializer());
+        RestartSource.WithBackoff(() => processing, backoff).To(Sink.Ignore<int>()).Run(system.Materializer());
 
         await reading.Task.EventuallyAsync();
         readAhead.ShouldBe(0);
-        killSwitch.Shutdown();
-        await done.EventuallyAsync();
+        await system.Terminate();
         returning.SetResult();
         await closed.Task.EventuallyAsync();
 
-        async Task<int> ProcessAsync(int number)
+        async Task<int> ProcessAsync(Upload<int> upload)
         {
             await Task.Yield();
             return Interlocked.Increment(ref processed);
         }
 
-        async IAsyncEnumerable<int> ReadAsync()
+        async IAsyncEnumerable<Upload<int>> ReadAsync()
         {
             try
             {
                 for (var number = 1; number <= 200; number++)
                 {
-                    yield return number;
+                    yield return new Upload<int> { Stations = [] };
                     if (Volatile.Read(ref processed) < number) readAhead++;
                 }
 
                 // This element arrives just after the cancellation.
                 reading.SetResult();
                 await returning.Task;
-                yield return 0;
+                yield return new Upload<int> { Stations = [] };
             }
             finally
             {
                 closed.SetResult();
             }
         }
+    }
+
+    private sealed class StubClient(IAsyncEnumerable<Upload<int>> uploads) : IAnalyticsClient
+    {
+        public IAsyncEnumerable<Upload<T>> ReadUploadsAsync<T>(string module, string group, CancellationToken cancellation) =>
+            (IAsyncEnumerable<Upload<T>>)uploads;
+
+        public IAsyncEnumerable<Payload<T>> ReadPayloadsAsync<T>(string module, string group, CancellationToken cancellation) =>
+            throw new NotSupportedException();
+
+        public Task<StationSnapshot?> GetStationAsync(string stationId, CancellationToken cancellation) => throw new NotSupportedException();
+
+        public Task<T?> GetInputAsync<T>(string stationId, string module, CancellationToken cancellation) where T : class => throw new NotSupportedException();
     }
 
     private sealed class Straggler
