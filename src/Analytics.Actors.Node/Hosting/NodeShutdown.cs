@@ -36,7 +36,8 @@ internal static class NodeShutdown
         {
             running?.Calls?.Dispose();
             await context.Modules.DisposeAsync().ConfigureAwait(false);
-            connections.Lookup.Dispose();
+            // Without brokers, the client waits for its open requests for up to a minute.
+            await deadline.WithinAsync(0.95, Task.Run(connections.Lookup.Dispose)).ConfigureAwait(false);
         }
 
         await connections.DeregisterAsync(unfinished).ConfigureAwait(false);

@@ -1,5 +1,7 @@
 using Akka.Hosting;
+using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Kafka.Embedded;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Embedding;
@@ -61,6 +63,22 @@ public sealed class EmbeddedNodeTests : IDisposable
         log.All.ShouldContain(line => line.StartsWith("NodeStopped", StringComparison.Ordinal));
         var health = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
         health.Entries["analytics"].Status.ShouldBe(HealthStatus.Unhealthy);
+    }
+
+    [Fact]
+    [Trait("Tier", "Gate")]
+    public async Task A_shutdown_does_not_wait_beyond_its_deadline_for_queries_to_the_brokers()
+    {
+        using var broker = StartBroker();
+        using var host = Build(broker.BootstrapServers, node => node.Settings["stopDeadlineSeconds"] = "2");
+        await host.StartAsync();
+        var lookup = host.Services.GetRequiredService<AnalyticsService>().Node!.Connections!.Lookup;
+        broker.SetRoundTrip(1, milliseconds: 4_000);
+        // The queries run one at a time.
+        var queries = Enumerable.Range(0, 15).Select(_ => lookup.FindAsync(new TopicPartition("METERS", 0), new StartPosition(StartKind.Latest))).ToList();
+        await host.StopAsync();
+        queries[^1].IsCompleted.ShouldBeFalse();
+        broker.SetRoundTrip(1, milliseconds: 0);
     }
 
     [Fact]
