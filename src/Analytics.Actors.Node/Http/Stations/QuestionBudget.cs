@@ -7,7 +7,7 @@ namespace Analytics.Actors.Node.Http.Stations;
 internal sealed class QuestionBudget(TimeProvider time)
 {
     /// <summary>The cost of a round. It is high, so that frequent questions share a query to the database and a wake-up of the executors.</summary>
-    public static readonly TimeSpan Round = TimeSpan.FromMilliseconds(3);
+    public static readonly TimeSpan Round = TimeSpan.FromMilliseconds(2);
 
     /// <summary>The cost of reading a station from the database.</summary>
     public static readonly TimeSpan StoredStation = TimeSpan.FromMilliseconds(2);

@@ -50,10 +50,12 @@ internal sealed class QuestionsScenario : IBenchScenario
         List<(Interval Quiet, Interval Asked, IReadOnlyList<double> Questions)> runs = [];
         for (var run = options.FirstRun; run <= options.Runs; run++)
         {
-            var quiet = await traffic.SendAsync(cancellation).ConfigureAwait(false);
+            // The embedded broker slows down as it fills, so the baseline takes turns to come first.
+            var quiet = run % 2 == 0 ? await traffic.SendAsync(cancellation).ConfigureAwait(false) : null;
             var asking = application.AskAsync(QuestionsPerSecond, traffic.Seconds, cancellation);
             var asked = await traffic.SendAsync(cancellation).ConfigureAwait(false);
             var questions = await asking.ConfigureAwait(false);
+            quiet ??= await traffic.SendAsync(cancellation).ConfigureAwait(false);
             progress.Report(string.Create(
                 CultureInfo.InvariantCulture,
                 $"{Runs.Label(run, options)}: question p50 {Medians.Of(questions):0.00} ms; record p50 {Medians.Of(asked.Records):0.0} ms, "
