@@ -29,6 +29,7 @@ public interface IAnalyticsClient
     /// Reads the uploads of a module from Kafka, without the repeats that this reader has seen. An upload is done when the caller asks for the next one.
     /// A later reader of the group starts after the uploads that are done. The sequence never ends by itself.
     /// </summary>
+    /// <remarks>Batches use all partitions, so a station's results can arrive out of order. With <c>"batch": "none"</c>, they keep their order.</remarks>
     /// <typeparam name="T">The type of one station's result. It binds like the input of a plain module, and can be a <c>JsonElement</c>.</typeparam>
     /// <param name="group">The Kafka consumer group. A new group starts at the earliest upload, and the readers of a group share the partitions.</param>
     /// <exception cref="ArgumentException">The pipeline lacks the module, or the node uses the group.</exception>

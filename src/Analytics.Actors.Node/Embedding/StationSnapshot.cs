@@ -34,6 +34,7 @@ public sealed class StationSnapshot
     public IReadOnlyDictionary<string, ModuleOutcome> Outcomes { get; init; } = ReadOnlyDictionary<string, ModuleOutcome>.Empty;
 
     /// <summary>Returns a module's private state as the module's next call would receive it, or null if the station has none.</summary>
+    /// <remarks>As in a call, a member that the stored state lacks keeps its initial value.</remarks>
     /// <exception cref="InvalidOperationException">The state has a member that <typeparamref name="T"/> lacks, or a value that does not fit.</exception>
     public T? GetState<T>(string module)
         where T : class
@@ -44,7 +45,9 @@ public sealed class StationSnapshot
         }
         catch (JsonException wrong)
         {
-            throw new InvalidOperationException($"Cannot read the state of module {module} for station {Id} as {typeof(T).Name}. {wrong.Message}", wrong);
+            throw new InvalidOperationException(
+                $"Cannot read the state of module {module} for station {Id} as {typeof(T).Name}. Use the module's state class, or read States. {wrong.Message}",
+                wrong);
         }
     }
 
@@ -61,7 +64,8 @@ public sealed class StationSnapshot
         }
         catch (BindingException wrong)
         {
-            throw new InvalidOperationException($"Cannot read the result of module {module} for station {Id}: {typeof(T).Name}{wrong.Path} {wrong.Message}.");
+            throw new InvalidOperationException(
+                $"Cannot read the result of module {module} for station {Id}: {typeof(T).Name}{wrong.Path} {wrong.ProblemOfResult}.");
         }
     }
 }

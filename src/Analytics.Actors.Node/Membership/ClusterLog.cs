@@ -19,6 +19,8 @@ internal sealed partial class ClusterLog : LoggerFactoryLogger
     [GeneratedRegex("remoting|endpointManager|/transports/|joinSeedNodeProcess|Remote|shardsProxy")]
     private static partial Regex Connections();
 
-    [GeneratedRegex("Requested shard homes|Trying to register to coordinator|Coordinated shutdown phase|Graceful shutdown of shard region|shards: Queried")]
+    // The senders repeat the messages that a region drops during a hand-off.
+    [GeneratedRegex("Requested shard homes|Trying to register to coordinator|Coordinated shutdown phase|Graceful shutdown of shard region|shards: Queried"
+        + "|shards: Dropping")]
     private static partial Regex Waiting();
 }

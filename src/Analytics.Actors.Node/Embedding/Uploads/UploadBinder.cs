@@ -116,7 +116,7 @@ internal sealed class UploadBinder<T>(Action<string> warn)
         }
         catch (BindingException wrong)
         {
-            throw Mismatch(record, $"{TypeName}{wrong.Path}{place} {wrong.Message}", TypeName + wrong.Path);
+            throw Mismatch(record, $"{TypeName}{wrong.Path}{place} {wrong.ProblemOfResult}", TypeName + wrong.Path);
         }
         catch (Exception failure)
         {

@@ -19,10 +19,11 @@ internal sealed class ResultBinder<T>
         try
         {
             reader = new ValueReaders(warn).For(typeof(T));
+            if (reader is ScalarReader) throw new ModuleLoadException("a result is an object. Use a record, a class, a dictionary or JsonElement");
         }
         catch (ModuleLoadException unsupported)
         {
-            throw new InvalidOperationException($"Cannot read results as {TypeNames.Of(typeof(T))}, which binds like an input: {unsupported.Message}.");
+            throw new InvalidOperationException($"Cannot read results as {TypeNames.Of(typeof(T))}: {unsupported.Message}.");
         }
     }
 

@@ -61,7 +61,7 @@ public class UploadBinderTests
 
     [Theory]
     [InlineData("\"amount\": null", "is missing (null)")]
-    [InlineData("\"amount\": \"high\"", "is \"high\", which does not fit decimal")]
+    [InlineData("\"amount\": \"high\"", "is \"high\", which does not fit decimal. Change the type of the property.")]
     [InlineData("\"amout\": 2", "did you mean \"amout\"")]
     public void A_result_that_does_not_fit_names_its_offset_its_station_and_the_property(string field, string problem)
     {
@@ -70,6 +70,10 @@ public class UploadBinderTests
         wrong.Message.ShouldStartWith("Cannot read the upload at offset 41 of OUT[2]: Cost.Amount of station S4 ");
         wrong.Message.ShouldContain(problem);
     }
+
+    [Fact]
+    public void A_type_that_no_result_can_fit_is_refused_at_once() =>
+        Should.Throw<InvalidOperationException>(() => new UploadBinder<int>(warnings.Add)).Message.ShouldContain("Use a record");
 
     [Fact]
     public void An_exception_of_the_type_names_the_offset_too()
