@@ -16,7 +16,7 @@ internal sealed class AvailabilityWindow(WindowContext context) : TopicWindow(co
     // Sorted by name.
     private List<Gun> guns = [];
 
-    // The stations of a shard share the context, which has this station's time zone only while the window is created or receives items.
+    // The stations of a shard share the context, which has this station's time zone only while the window is restored or receives items.
     private string timeZone = context.Times.Clock.Text;
 
     public override bool IsEmpty => guns.Count == 0;

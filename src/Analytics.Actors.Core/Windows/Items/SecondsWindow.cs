@@ -168,9 +168,9 @@ internal sealed class SecondsWindow : TopicWindow
         return new WindowChange(change.Closed.Count > 0, change.Rejected);
     }
 
-    /// <summary>Drops expired delivered orders. The open second never expires before its delivery.</summary>
     public override bool MayBeOutdated(long nowMs) => !closed.IsEmpty && nowMs - closed.NewestTimeMs > Topic.TtlMs;
 
+    /// <summary>Drops expired delivered orders. The open second never expires before its delivery.</summary>
     public override bool Expire(long nowMs)
     {
         if (!MayBeOutdated(nowMs)) return false;

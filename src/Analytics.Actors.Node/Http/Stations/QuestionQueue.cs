@@ -124,15 +124,18 @@ internal sealed class QuestionQueue
 
     // Returns null if this node does not run the shard.
     private async Task<Found?> CaptureAsync(Question question) =>
-        node.Shards is { } shards ? await shards.AskShard(new ShardId(question.Shard), shard => Find(shard, question.Station)).ConfigureAwait(false) : null;
+        node.Shards is { } shards ? await shards.AskShard(new ShardId(question.Shard), shard => Find(shard, question)).ConfigureAwait(false) : null;
 
-    private static Found? Find(Shard? shard, string id)
+    private Found? Find(Shard? shard, Question question)
     {
         if (shard is null) return null;
+        var id = question.Station;
+        // Only an input has global windows, whose capture can need a copy.
+        var globals = node.Pipeline.Modules.GetValueOrDefault(question.Module)?.Topics ?? [];
         // The store can still have the rows of a resident station that has become empty.
         return shard.Stations.ContainsKey(id)
-            ? new Found(shard.Id, shard.Epoch, Resident: StationViews.CaptureState(shard, id))
-            : new Found(shard.Id, shard.Epoch, StoredContext: StationViews.ShardContext(shard, id));
+            ? new Found(shard.Id, shard.Epoch, Resident: StationViews.CaptureState(shard, id, globals))
+            : new Found(shard.Id, shard.Epoch, StoredContext: StationViews.ShardContext(shard, id, globals));
     }
 
     private async Task<Answer?> FindAnswerAsync(Question question, Task<Found?> capture, IReadOnlyList<ShardOwnerRow> owners)

@@ -39,10 +39,7 @@ internal static class StationAnswers
         };
         foreach (var window in station.Windows.Where(window => !window.IsEmpty)) snapshot.Windows[window.Topic] = WindowOf(window);
         foreach (var state in station.States.Where(state => state.Json.Length > 0)) snapshot.States[state.Name] = Wrap(state.Json);
-        foreach (var (module, call) in station.LastCalls) snapshot.Outcomes[module] = OutcomeOf(call);
-        // The shard may still remember the outcomes from before a passivation, newest first and without their results.
-        foreach (var recent in station.Recent)
-            snapshot.Outcomes.TryAdd(recent.Module, OutcomeOf(new EndedCall(recent.AtMs, recent.Outcome, recent.Reason)));
+        foreach (var (module, call) in station.LastOutcomes()) snapshot.Outcomes[module] = OutcomeOf(call);
         return snapshot;
     }
 

@@ -73,6 +73,14 @@ internal sealed record CapturedStation(
     /// <summary>The last call of each module since the station was loaded.</summary>
     public IReadOnlyList<(string Module, EndedCall Call)> LastCalls { get; init; } = [];
 
+    /// <summary>Returns the last known outcome of each module. The outcomes from before a passivation have no results.</summary>
+    public Dictionary<string, EndedCall> LastOutcomes()
+    {
+        var outcomes = LastCalls.ToDictionary();
+        foreach (var newer in Recent) outcomes.TryAdd(newer.Module, new EndedCall(newer.AtMs, newer.Outcome, newer.Reason));
+        return outcomes;
+    }
+
     /// <summary>The private states of the station's modules.</summary>
     public IReadOnlyList<ModuleState> States { get; init; } = [];
 
@@ -168,15 +176,16 @@ internal static class StationViews
 
     /// <summary>Captures a station that is in memory. Runs on the thread of the shard's executor.</summary>
     public static CapturedStation? Capture(Shard? shard, string id) =>
-        CaptureState(shard, id) is { } station ? station with { Recent = shard!.Outputs.Recent.Of(id, OutcomesShown) } : null;
+        CaptureState(shard, id, globals: null) is { } station ? station with { Recent = shard!.Outputs.Recent.Of(id, OutcomesShown) } : null;
 
     /// <summary>Like <see cref="Capture(Shard, string)"/>, but without the recent outcomes, whose search takes most of the time.</summary>
-    public static CapturedStation? CaptureState(Shard? shard, string id)
+    /// <param name="globals">The topics whose global windows are wanted, or null for all.</param>
+    public static CapturedStation? CaptureState(Shard? shard, string id, IReadOnlyList<string>? globals)
     {
         if (shard is null || !shard.Stations.TryGetValue(id, out var station) || station.IsEmpty) return null;
         return new CapturedStation(
             id, shard.Id, shard.Epoch, true, station.IsPaused, OpenCall.Of(station.Calls.Queues), [],
-            [.. station.Windows.All.Values.Select(window => CaptureNow(window, station.Windows.Clock))], Globals(shard))
+            [.. station.Windows.All.Values.Select(window => CaptureNow(window, station.Windows.Clock))], Globals(shard, globals))
         {
             IsDeviceOnly = station.IsDeviceOnly,
             DeviceEntries = station.Device?.EntriesOf(id) ?? [],
@@ -189,8 +198,9 @@ internal static class StationViews
     }
 
     /// <summary>Captures what only the shard knows about a passivated station. Runs on the thread of the shard's executor.</summary>
-    public static CapturedStation? ShardContext(Shard? shard, string id) => shard is not null
-        ? new CapturedStation(id, shard.Id, shard.Epoch, false, false, [], shard.Outputs.Recent.Of(id, OutcomesShown), [], Globals(shard))
+    /// <param name="globals">The topics whose global windows are wanted, or null for all.</param>
+    public static CapturedStation? ShardContext(Shard? shard, string id, IReadOnlyList<string>? globals = null) => shard is not null
+        ? new CapturedStation(id, shard.Id, shard.Epoch, false, false, [], shard.Outputs.Recent.Of(id, OutcomesShown), [], Globals(shard, globals))
         {
             ClockLimitOf = CaptureLimits(shard.Outputs.Clocks),
         }
@@ -261,14 +271,15 @@ internal static class StationViews
             Overwritten = ModuleInput.FindOverwritten(fragments),
         }) { State = station.StateOf(module.Name) };
 
-        bool IsStale(CapturedWindow window) => station.LastCalls.Any(
-            last => last.Module == window.OutputOf && module.DependsOn.Contains(last.Module) && last.Call.Result.IsEmpty);
+        bool IsStale(CapturedWindow window) => window.OutputOf is { } dependency && module.DependsOn.Contains(dependency)
+            && station.LastOutcomes().GetValueOrDefault(dependency).Outcome is Core.Protocol.Outcome.Nothing or Core.Protocol.Outcome.Error;
     }
 
     // The groups are immutable, so the function can run on any thread. During a reconfiguration, the slowest clock applies.
     private static Func<PipelineConfiguration, TopicConfiguration, long> CaptureLimits(GroupClocks clocks)
     {
-        var limits = Array.ConvertAll(clocks.All, clock => clock.LimitMs);
+        // A clock that has not found its position yet has the node's time.
+        var limits = Array.ConvertAll(clocks.All, clock => clock.LimitMs == 0 ? long.MaxValue : clock.LimitMs);
         return (pipeline, window) => clocks.Groups?.BelongTo(pipeline) == true ? limits[clocks.Of(window).Index] : limits.Min();
     }
 
@@ -410,7 +421,8 @@ internal static class StationViews
 
     private static double? Age(long? thenMs, long nowMs) => thenMs is { } then ? Math.Max(0, nowMs - then) / 1000.0 : null;
 
-    private static List<CapturedWindow> Globals(Shard shard) => [.. shard.Globals.Values.Select(window => CaptureNow(window, stationZone: null))];
+    private static List<CapturedWindow> Globals(Shard shard, IReadOnlyList<string>? topics) =>
+        [.. shard.Globals.Values.Where(window => topics?.Contains(window.Topic.Name) != false).Select(window => CaptureNow(window, stationZone: null))];
 
     // Only a call or a sweep expires a window, and lets the next tariff take effect.
     private static CapturedWindow CaptureNow(TopicWindow window, LocalClock? stationZone) =>

@@ -166,6 +166,7 @@ public sealed class StationQuestionTests
 
         await PassivateAsync(test, "S1");
         (await test.Client.GetInputAsync<Grid>("S1", "grid", test.Timeout))!.Times.ShouldBe(resident!.Times);
+        (await test.Client.GetInputAsync<ModuleInput>("S1", "follower", test.Timeout))!.Quality.StaleTopics.ShouldBe(["MODULE-OUTPUT-TOTAL"]);
         (await test.SettledAsync("S1")).Outcomes["follower"].Kind.ShouldBe(OutcomeKind.NoResult);
     }
 
