@@ -24,8 +24,12 @@ internal sealed class AnalyticsClient : IAnalyticsClient, IDisposable
     // These sources have no timer, and calls may use them after the disposal of the client.
     private readonly CancellationTokenSource stopped = new(), disposed = new();
 
-    public void NodeStarted(NodeHost node) =>
-        started.TrySetResult(new StartedNode(node, new QuestionAsker(node, TimeProvider.System), new TypedInputs(node.Context.Logger.ClientWarning)));
+    public void NodeStarted(NodeHost node)
+    {
+        Action<string> warn = node.Context.Logger.ClientWarning;
+        var checks = new SnapshotChecks(warn, module => ModuleOf(node.Pipeline, module));
+        started.TrySetResult(new StartedNode(node, new QuestionAsker(node, TimeProvider.System), new TypedInputs(warn), checks));
+    }
 
     /// <summary>Ends all questions. Readers need only Kafka, so they continue.</summary>
     public void NodeStopped()
@@ -45,7 +49,7 @@ internal sealed class AnalyticsClient : IAnalyticsClient, IDisposable
         ArgumentNullException.ThrowIfNull(stationId);
         var node = await started.Task.WaitAsync(cancellation).ConfigureAwait(false) ?? throw Stopped();
         var answer = await AskAsync(node, stationId, "", cancellation).ConfigureAwait(false);
-        return answer.NotFound ? null : AnswerReader.SnapshotOf(answer.Snapshot);
+        return answer.NotFound ? null : AnswerReader.SnapshotOf(answer.Snapshot, node.Checks);
     }
 
     public async Task<T?> GetInputAsync<T>(string stationId, string module, CancellationToken cancellation = default)
@@ -106,5 +110,5 @@ internal sealed class AnalyticsClient : IAnalyticsClient, IDisposable
         await foreach (var record in reader.ReadAsync(createBinder(reader.Warn), ending.Token).ConfigureAwait(false)) yield return record;
     }
 
-    private sealed record StartedNode(NodeHost Host, QuestionAsker Asker, TypedInputs Inputs);
+    private sealed record StartedNode(NodeHost Host, QuestionAsker Asker, TypedInputs Inputs, SnapshotChecks Checks);
 }

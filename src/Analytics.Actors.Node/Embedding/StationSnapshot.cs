@@ -1,6 +1,7 @@
 using System.Collections.ObjectModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Analytics.Actors.Node.Embedding.Questions;
 using Analytics.Actors.Node.Modules.Plain;
 using Analytics.Actors.Node.Modules.Plain.Binding;
 
@@ -33,15 +34,20 @@ public sealed class StationSnapshot
     /// </summary>
     public IReadOnlyDictionary<string, ModuleOutcome> Outcomes { get; init; } = ReadOnlyDictionary<string, ModuleOutcome>.Empty;
 
+    internal SnapshotChecks Checks { get; set; } = SnapshotChecks.None;
+
     /// <summary>Returns a module's private state as the module's next call would receive it, or null if the station has none.</summary>
     /// <remarks>As in a call, a member that the stored state lacks keeps its initial value.</remarks>
+    /// <exception cref="ArgumentException">The pipeline lacks the module.</exception>
     /// <exception cref="InvalidOperationException">The state has a member that <typeparamref name="T"/> lacks, or a value that does not fit.</exception>
     public T? GetState<T>(string module)
         where T : class
     {
+        Checks.RequireModule(module);
+        if (!States.TryGetValue(module, out var state)) return null;
         try
         {
-            return States.TryGetValue(module, out var state) ? (T?)PlainState.ReadExactly(state, typeof(T)) : null;
+            return (T?)PlainState.ReadExactly(state, typeof(T));
         }
         catch (JsonException wrong)
         {
@@ -52,15 +58,17 @@ public sealed class StationSnapshot
     }
 
     /// <summary>Returns the result of a module's last call, or null if <see cref="Outcomes"/> has no result.</summary>
-    /// <remarks>The result binds as in an upload, but an optional property that matches no field causes no warning.</remarks>
+    /// <remarks>The result binds as in an upload.</remarks>
+    /// <exception cref="ArgumentException">The pipeline lacks the module.</exception>
     /// <exception cref="InvalidOperationException">The result does not fit <typeparamref name="T"/>. The message names the property.</exception>
     public T? GetResult<T>(string module)
         where T : class
     {
+        Checks.RequireModule(module);
         if (Outcomes.GetValueOrDefault(module)?.Result is not { } result) return null;
         try
         {
-            return ResultBinder<T>.Shared.BindResult(result, Id);
+            return Checks.BinderOf<T>(module).BindResult(result, Id);
         }
         catch (BindingException wrong)
         {

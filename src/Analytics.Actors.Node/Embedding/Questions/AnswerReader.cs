@@ -13,8 +13,9 @@ internal static class AnswerReader
 {
     private static readonly JsonDocumentOptions Deep = new() { MaxDepth = ReceivedInput.DepthMax };
 
-    public static StationSnapshot SnapshotOf(SnapshotData data) => new()
+    public static StationSnapshot SnapshotOf(SnapshotData data, SnapshotChecks checks) => new()
     {
+        Checks = checks,
         Id = data.Station,
         Node = data.Node,
         IsPaused = data.Paused,

@@ -8,8 +8,6 @@ namespace Analytics.Actors.Node.Modules.Plain.Binding;
 /// <summary>Converts the results of a module to a type of an application, by the rules for the input of a plain class.</summary>
 internal sealed class ResultBinder<T>
 {
-    private static readonly Lazy<ResultBinder<T>> WithoutWarnings = new(() => new ResultBinder<T>(_ => { }));
-
     private readonly ValueReader reader;
 
     /// <param name="warn">Receives a warning about a property that receives no value.</param>
@@ -26,8 +24,6 @@ internal sealed class ResultBinder<T>
             throw new InvalidOperationException($"Cannot read results as {TypeNames.Of(typeof(T))}: {unsupported.Message}.");
         }
     }
-
-    public static ResultBinder<T> Shared => WithoutWarnings.Value;
 
     /// <exception cref="BindingException">The value does not fit.</exception>
     public T Bind(JsonElement value) => (T)(reader.Read(value) ?? throw BindingException.Missing(typeof(T)));

@@ -28,7 +28,6 @@ public sealed class StationQuestionTests
         station.Windows["METERS"].Fields.GetProperty("kw").GetDouble().ShouldBe(5);
         station.GetState<Running>("total")!.Kw.ShouldBe(15);
         station.GetResult<Sum>("total").ShouldBe(new Sum("S1", 15));
-        station.GetState<Running>("other").ShouldBeNull();
         Should.Throw<InvalidOperationException>(() => station.GetState<Sum>("total")).Message.ShouldContain("'Kw'");
         Should.Throw<InvalidOperationException>(() => station.GetResult<Power>("total")).Message.ShouldContain("Power.Kw matches no field");
 
@@ -38,6 +37,23 @@ public sealed class StationQuestionTests
         failed.Reason.ShouldNotBeNull().ShouldContain("negative power");
         var empty = (await test.SettledAsync("S3")).Outcomes["total"];
         (empty.Kind, empty.Result).ShouldBe((OutcomeKind.NoResult, null));
+    }
+
+    [Fact]
+    public async Task A_snapshot_reports_a_misspelled_module_or_property()
+    {
+        await using var test = await StartAsync();
+        await test.SendAsync(("S1", 10), ("S2", 10), ("S3", -1));
+
+        var failed = await test.SettledAsync("S3");
+        failed.GetState<Running>("total").ShouldBeNull();
+        failed.GetResult<Sum>("total").ShouldBeNull();
+        Should.Throw<ArgumentException>(() => failed.GetState<Running>("totl")).Message.ShouldContain("\"total\"");
+        Should.Throw<ArgumentException>(() => failed.GetResult<Sum>("totl")).Message.ShouldContain("\"total\"");
+
+        (await test.SettledAsync("S1")).GetResult<Misspelled>("total").ShouldBe(new Misspelled());
+        (await test.SettledAsync("S2")).GetResult<Misspelled>("total").ShouldBe(new Misspelled());
+        test.Log.Of("ClientWarning").ShouldHaveSingleItem().ShouldContain("optional property TotlKw");
     }
 
     [Fact]
@@ -233,6 +249,8 @@ public sealed class StationQuestionTests
         await test.SendAsync(("OTHER", 1));
         return !await IsResidentAsync(test, station);
     }, () => Task.FromResult($"{station} is passivated"));
+
+    private sealed record Misspelled(double TotlKw = 0);
 
     private sealed record Conditions(double? Price, double? Celsius);
 
