@@ -37,7 +37,9 @@ internal static class StationAnswers
         {
             Station = station.Id, Node = node.Options.NodeId, Paused = station.IsPaused, PendingCalls = station.Calls.Count + station.StoredCalls,
         };
-        foreach (var window in station.Windows.Where(window => !window.IsEmpty)) snapshot.Windows[window.Topic] = WindowOf(window);
+        // The station also has internal windows, such as the event-time windows of modules.
+        var ofTopics = station.Windows.Where(window => node.Pipeline.Topics.ContainsKey(window.Topic));
+        foreach (var window in ofTopics.Where(window => !window.IsEmpty)) snapshot.Windows[window.Topic] = WindowOf(window);
         foreach (var state in station.States.Where(state => state.Json.Length > 0)) snapshot.States[state.Name] = Wrap(state.Json);
         foreach (var (module, call) in station.LastOutcomes()) snapshot.Outcomes[module] = OutcomeOf(call);
         return snapshot;

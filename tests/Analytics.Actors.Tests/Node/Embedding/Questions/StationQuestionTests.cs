@@ -108,7 +108,7 @@ public sealed class StationQuestionTests
         await test.Host.SendAsync("SITES", """[{"stationId": "S1", "zone": "north"}, {"stationId": "S2", "zone": "south"}]""");
         await test.SendAsync(("S1", 1));
         await test.SendAsync(("S1", 2));
-        await test.SettledAsync("S1");
+        (await test.SettledAsync("S1")).Windows.Keys.ShouldBe(["METERS", "SITES"], ignoreOrder: true);
 
         var input = await test.Client.GetInputAsync<PlanInput>("S1", "plan", test.Timeout);
         input!.Kw.ShouldBe([double.NaN, 1, 2]);
