@@ -34,6 +34,13 @@ internal sealed class RecentOutcomes
 
     public void Add(in RecentOutcome outcome) => At(added++) = new Held(outcome);
 
+    /// <summary>Removes the outcomes of a station. An empty entry has no station and no attempt, so no search finds it.</summary>
+    public void Forget(string station)
+    {
+        for (var number = added - 1; number >= Math.Max(0, added - Capacity); number--)
+            if (At(number).Outcome.Station == station) At(number) = default;
+    }
+
     /// <summary>Returns the latest outcome of an actual call for each station and module, newest first.</summary>
     /// <param name="module">The module to return outcomes for, or null for all modules.</param>
     public IEnumerable<RecentOutcome> Last(string? module) =>

@@ -334,6 +334,7 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
         Timers.Clear();
         States?.Clear(nowMs);
         foreach (var queue in Calls.Queues.All) queue.ForgetOutcomes();
+        context.Outputs.Recent.Forget(Id);
         DataRemoved(nowMs);
     }
 

@@ -77,7 +77,9 @@ internal sealed record CapturedStation(
     public Dictionary<string, EndedCall> LastOutcomes()
     {
         var outcomes = LastCalls.ToDictionary();
-        foreach (var newer in Recent) outcomes.TryAdd(newer.Module, new EndedCall(newer.AtMs, newer.Outcome, newer.Reason));
+        // An entry without an attempt can stand for a skipped record or for a skipped call, so the module's outcome is then unknown.
+        var latestCalls = Recent.DistinctBy(outcome => outcome.Module).Where(outcome => outcome.Attempt > 0);
+        foreach (var call in latestCalls) outcomes.TryAdd(call.Module, new EndedCall(call.AtMs, call.Outcome, call.Reason));
         return outcomes;
     }
 

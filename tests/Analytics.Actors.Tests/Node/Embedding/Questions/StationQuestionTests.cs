@@ -183,19 +183,35 @@ public sealed class StationQuestionTests
         await PassivateAsync(test, "S1");
         (await test.Client.GetInputAsync<Grid>("S1", "grid", test.Timeout))!.Times.ShouldBe(resident!.Times);
         (await test.Client.GetInputAsync<ModuleInput>("S1", "follower", test.Timeout))!.Quality.StaleTopics.ShouldBe(["MODULE-OUTPUT-TOTAL"]);
-        (await test.SettledAsync("S1")).Outcomes["follower"].Kind.ShouldBe(OutcomeKind.NoResult);
+        (await test.SettledAsync("S1")).Outcomes["total"].Kind.ShouldBe(OutcomeKind.NoResult);
+    }
+
+    [Fact]
+    public async Task A_skipped_record_is_no_outcome_of_a_passivated_station()
+    {
+        await using var test = await StartAsync(configure: services => services.AddAnalytics(node => node.Settings["limits.entities"] = "1"));
+        await test.SendAsync(("S1", -1));
+        await test.SettledAsync("S1");
+        await test.Host.SendAsync("METERS", """[{"stationId": "S1", "kw": "high"}]""");
+        (await test.SettledAsync("S1")).Outcomes["total"].Kind.ShouldBe(OutcomeKind.Error);
+
+        await PassivateAsync(test, "S1");
+        (await test.SettledAsync("S1")).Outcomes.ShouldBeEmpty();
     }
 
     [Fact]
     public async Task A_forgotten_station_is_unknown_and_returns_without_its_results()
     {
-        await using var test = await StartAsync(Meters.Replace("\"METERS\": {", "\"NOTES\": { \"envelope\": \"list\" }, \"METERS\": {"));
+        var pipeline = Meters.Replace("\"METERS\": {", "\"NOTES\": { \"envelope\": \"list\" }, \"METERS\": {");
+        await using var test = await StartAsync(pipeline, services => services.AddAnalytics(node => node.Settings["limits.entities"] = "1"));
         await test.SendAsync(("S1", 10));
         await test.SettledAsync("S1");
         await test.Node.Running!.Admin.Stations.ExecuteAsync("S1", StationCommand.Forget, "a test");
         (await test.Client.GetStationAsync("S1", test.Timeout)).ShouldBeNull();
 
         await test.Host.SendAsync("NOTES", """[{"stationId": "S1", "note": "new"}]""");
+        (await test.SettledAsync("S1")).Outcomes.ShouldBeEmpty();
+        await PassivateAsync(test, "S1");
         (await test.SettledAsync("S1")).Outcomes.ShouldBeEmpty();
     }
 
