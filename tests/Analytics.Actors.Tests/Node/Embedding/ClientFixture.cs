@@ -69,6 +69,8 @@ internal sealed class ClientFixture : IAsyncDisposable
 
     public sealed record Sum(string StationId, double TotalKw);
 
+    public sealed record Misspelled(double TotlKw = 0);
+
     public sealed class Running
     {
         public double Kw { get; set; }

@@ -26,7 +26,8 @@ public sealed class StationsActorTests : IDisposable
     {
         var inNode = new TaskCompletionSource<IActorRef>(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var test = await StartAsync(configure: services => services
-            .AddAkka("shop", akka => akka.AddHocon(TestActorSystem.Hocon, HoconAddMode.Prepend).WithAnalytics())
+            .AddAkka("shop", akka => akka.AddHocon(TestActorSystem.Hocon, HoconAddMode.Prepend).WithAnalytics()
+                .ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory()))
             .AddAnalytics(node => node.Akka += (akka, _) => akka.WithAnalytics().WithActors((_, registry) => inNode.SetResult(registry.Get<StationsActor>()))));
         await test.SendAsync(("S1", 10));
         await test.SettledAsync("S1");
@@ -44,6 +45,9 @@ public sealed class StationsActorTests : IDisposable
         var serializer = test.Host.Services.GetRequiredService<ActorSystem>().Serialization.FindSerializerFor(snapshot);
         var copy = ((Akka.Serialization.SerializerWithStringManifest)serializer).FromBinary(serializer.ToBinary(snapshot), nameof(StationSnapshot));
         JsonSerializer.Serialize(copy).ShouldBe(JsonSerializer.Serialize(snapshot));
+        copy.ShouldBeOfType<StationSnapshot>().GetResult<Misspelled>("total").ShouldBe(new Misspelled());
+        await Waiting.UntilAsync(
+            () => Task.FromResult(test.Log.All.Any(line => line.Contains("optional property TotlKw"))), () => Task.FromResult("a warning about the copy"));
     }
 
     [Fact]

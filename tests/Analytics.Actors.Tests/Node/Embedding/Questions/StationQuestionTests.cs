@@ -266,8 +266,6 @@ public sealed class StationQuestionTests
         return !await IsResidentAsync(test, station);
     }, () => Task.FromResult($"{station} is passivated"));
 
-    private sealed record Misspelled(double TotlKw = 0);
-
     private sealed record Conditions(double? Price, double? Celsius);
 
     private sealed record Grid(DateTime[] Times);
