@@ -107,7 +107,9 @@ public sealed class PostgreSqlServer : IDisposable
     /// <summary>Starts a standby that receives this server's WAL, but replays none of it before <see cref="PromoteAt"/>.</summary>
     public PostgreSqlServer StartStandby() => new(host, null, standby =>
     {
-        standby.RunServerTool("pg_basebackup", "-h", host, "-p", $"{Port}", "-U", User, "-D", standby.Data, "-R", "-c", "fast", "--no-sync");
+        // A standby streams only after it has replayed its local WAL, where any commit would wait for the delay. So the backup has no WAL.
+        standby.RunServerTool(
+            "pg_basebackup", "-h", host, "-p", $"{Port}", "-U", User, "-D", standby.Data, "-R", "-c", "fast", "--no-sync", "--wal-method=none");
         File.AppendAllText(Path.Combine(standby.Data, "postgresql.conf"), "recovery_min_apply_delay = '1d'\nfsync = off\n");
     });
 
