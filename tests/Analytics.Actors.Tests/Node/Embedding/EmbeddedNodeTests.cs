@@ -1,7 +1,7 @@
+using System.Collections;
 using Akka.Hosting;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Kafka.Embedded;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Embedding;
@@ -73,12 +73,12 @@ public sealed class EmbeddedNodeTests : IDisposable
         using var host = Build(broker.BootstrapServers, node => node.Settings["stopDeadlineSeconds"] = "2");
         await host.StartAsync();
         var lookup = host.Services.GetRequiredService<AnalyticsService>().Node!.Connections!.Lookup;
-        broker.SetRoundTrip(1, milliseconds: 4_000);
-        // The queries run one at a time.
-        var queries = Enumerable.Range(0, 15).Select(_ => lookup.FindAsync(new TopicPartition("METERS", 0), new StartPosition(StartKind.Latest))).ToList();
-        await host.StopAsync();
-        queries[^1].IsCompleted.ShouldBeFalse();
-        broker.SetRoundTrip(1, milliseconds: 0);
+        // A slow broker would also delay earlier steps, and the shutdown would then skip the lookup.
+        using var partitions = new BlockingPartitions();
+        var query = lookup.CommittedAsync(partitions);
+        await partitions.Blocked.EventuallyAsync();
+        await host.StopAsync().EventuallyAsync();
+        query.IsCompleted.ShouldBeFalse();
     }
 
     [Fact]
@@ -174,6 +174,28 @@ public sealed class EmbeddedNodeTests : IDisposable
     }
 
     private sealed class AppService;
+
+    /// <summary>Blocks the query that enumerates it until it is disposed.</summary>
+    private sealed class BlockingPartitions : IReadOnlyCollection<TopicPartition>, IDisposable
+    {
+        private readonly TaskCompletionSource blocked = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private readonly TaskCompletionSource released = new();
+
+        public Task Blocked => blocked.Task;
+
+        public int Count => 1;
+
+        public IEnumerator<TopicPartition> GetEnumerator()
+        {
+            blocked.TrySetResult();
+            released.Task.Wait();
+            yield return new TopicPartition("METERS", 0);
+        }
+
+        IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
+
+        public void Dispose() => released.TrySetResult();
+    }
 
     private sealed class Module(string name, AppService service) : SynchronousModule
     {
