@@ -10,19 +10,14 @@ partial class CheckpointStore
         WriteClusterAsync(
             async session =>
             {
-                var earlierNodes = ChangeLogs is null ? null : MembershipQueries.QueryNodesWithoutChangeLog(session);
                 var nodes = await NodeQueries.RegisterAsync(session, entry).ConfigureAwait(false);
-                if (ChangeLogs is null) return nodes;
-                ChangeLogs.HasEarlierNodes = earlierNodes!.Count > 0;
-                StartBackgroundCompaction(ChangeLogs);
+                if (ChangeLogs is not null) StartBackgroundCompaction(ChangeLogs);
                 return nodes;
             },
             cancellation);
 
     public ValueTask<IReadOnlyList<NodeRow>> ReadNodesAsync(CancellationToken cancellation) =>
         QueryAsync(NodeQueries.ReadAsync, cancellation);
-
-    public ValueTask<bool> IsUpgradeCompleteAsync(CancellationToken cancellation) => QueryAsync(MembershipQueries.IsUpgradeCompleteAsync, cancellation);
 
     public ValueTask<IReadOnlyList<ShardOwnerRow>> ReadOwnersAsync(CancellationToken cancellation) =>
         QueryAsync(NodeQueries.ReadOwnersAsync, cancellation);

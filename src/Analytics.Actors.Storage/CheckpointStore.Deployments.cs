@@ -16,8 +16,6 @@ partial class CheckpointStore
         QueryAsync(session => DeploymentQueries.ReadAsync(session, long.MaxValue), cancellation);
 
     /// <summary>Returns the nodes that may be running a release without deployed code.</summary>
-    public ValueTask<List<string>> ReadNodesWithoutDeploymentsAsync(CancellationToken cancellation) =>
-        QueryAsync(MembershipQueries.ReadNodesWithoutDeploymentsAsync, cancellation);
 
     /// <summary>Returns the trials that have not ended by the store's clock.</summary>
     public ValueTask<List<CodeTrial>> ReadTrialsAsync(CancellationToken cancellation) => QueryAsync(DeploymentQueries.ReadTrialsAsync, cancellation);

@@ -29,6 +29,7 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
     }
 
     private readonly CommitQueue commitQueue;
+    private readonly EarlierNodes earlierNodes = new();
     private SeenCommits seen = new();
     private string storeId = "";
     private int shardCount;
@@ -48,7 +49,7 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
     {
         ArgumentException.ThrowIfNullOrEmpty(group);
         ArgumentOutOfRangeException.ThrowIfLessThan(shardCount, 1);
-        var identity = await IdempotentAsync(WriteKind.Other, session => Schema.OpenAsync(session, group, shardCount), cancellation)
+        var identity = await IdempotentAsync(WriteKind.Other, session => Schema.OpenAsync(session, group, shardCount, earlierNodes), cancellation)
             .ConfigureAwait(false);
         seen = new SeenCommits();
         storeId = identity.StoreId;
@@ -204,11 +205,9 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
         var patches = new PatchReader(shard);
         if (ChangeLogs is null) return await ShardStateReader.ReadAsync(session, patches, shard, epoch, releasedGracefully).ConfigureAwait(false);
         var decode = ChangeLogRows.Query(session, shard);
-        var earlierNodes = MembershipQueries.QueryNodesWithoutChangeLog(session);
         var stored = await ShardStateReader.ReadAsync(session, patches, shard, epoch, releasedGracefully).ConfigureAwait(false);
         var changes = decode();
         var recovered = changes.ApplyTo(stored);
-        ChangeLogs.HasEarlierNodes = earlierNodes.Count > 0;
         ChangeLogs.TakenOver(recovered, owner, changes);
         return recovered with
         {

@@ -46,10 +46,7 @@ internal static class CheckpointWriter
             WritePositions(session, passed.SelectMany(
                 checkpoint => checkpoint.Positions, (checkpoint, position) => new ShardPosition(checkpoint.Shard, position)));
             deadLetters?.Write(passed);
-            // The next checkpoint of these shards may start a new log, so this is the time to look for nodes that could not read it.
-            var earlierNodes = logs is not null && direct.Count > 0 ? MembershipQueries.QueryNodesWithoutChangeLog(session) : null;
             await session.SendAsync().ConfigureAwait(false);
-            if (earlierNodes is not null) logs!.HasEarlierNodes = earlierNodes.Count > 0;
         }
         catch (RepeatedKeyException repeated)
         {
@@ -118,8 +115,7 @@ internal static class CheckpointWriter
         List<ShardId> passed = [];
         var fence = session.QueryEach(
             $"""
-            UPDATE shard SET checkpoint = $3, state = coalesce($6, state), log_epoch = CASE WHEN $6 IS NULL THEN epoch END, released = $7,
-                call_epoch = CASE WHEN $9 THEN epoch ELSE call_epoch END
+            UPDATE shard SET checkpoint = $3, state = coalesce($6, state), log_epoch = CASE WHEN $6 IS NULL THEN epoch END, released = $7, call_epoch = epoch
             WHERE {IsOwner} AND rules <= $8 RETURNING shard
             """,
             row => row.Shard(0), passed);
@@ -127,7 +123,7 @@ internal static class CheckpointWriter
         {
             fence.Add(
                 checkpoint.Shard.Value, checkpoint.Epoch.Value, checkpoint.Number, log?.Owner ?? "", log?.Changes.Count > 0,
-                isAppended ? null : checkpoint.ShardState, checkpoint.Release, checkpoint.Version, checkpoint.UsesSchema15);
+                isAppended ? null : checkpoint.ShardState, checkpoint.Release, checkpoint.Version);
         }
 
         await session.SendAsync().ConfigureAwait(false);

@@ -8,9 +8,6 @@ internal static class MembershipQueries
     /// <summary>If two nodes find no cluster at the same time, the second waits on this lock for the first node's decision.</summary>
     private const string Lock = "SELECT 1 FROM cluster_founder FOR UPDATE";
 
-    // After a database outage, the heartbeats of all nodes are old. A node of an earlier release must still count as running then.
-    private const long EarlierNodeGraceMs = 60 * 60 * 1000;
-
     public static async ValueTask<string> FoundAsync(StoreSession session, string founder, string cluster)
     {
         session.Lock(Lock);
@@ -48,23 +45,7 @@ internal static class MembershipQueries
         foreach (var member in members) session.Add("UPDATE cluster_node SET removed = member WHERE member = $1", member);
     }
 
-    /// <summary>Returns the names of the running nodes in a schema that predates the membership columns.</summary>
-    public static ValueTask<List<string>> ReadEarlierNodesAsync(StoreSession session) =>
-        session.ReadAsync($"SELECT node FROM cluster_node WHERE {Alive(session)} ORDER BY node", row => row.Text(0));
-
-    /// <summary>Queues a query for the running nodes whose release cannot read a change log with patches.</summary>
-    public static List<string> QueryNodesWithoutChangeLog(StoreSession session) => session.Query(NodesBefore(Migrations.Patches, session), row => row.Text(0));
-
-    public static async ValueTask<bool> IsUpgradeCompleteAsync(StoreSession session) =>
-        (await session.ReadAsync(NodesBefore(Migrations.CallRows, session), row => row.Text(0)).ConfigureAwait(false)).Count == 0;
-
-    public static ValueTask<List<string>> ReadNodesWithoutDeploymentsAsync(StoreSession session) =>
-        session.ReadAsync($"{NodesBefore(Migrations.Deployments, session)} ORDER BY node", row => row.Text(0));
-
-    private static string NodesBefore(int schema, StoreSession session) =>
-        $"SELECT node FROM cluster_node WHERE supported_schema < {schema} AND {Alive(session, EarlierNodeGraceMs)}";
-
     /// <summary>Returns the SQL condition for a node that has sent a recent heartbeat and has neither left nor been declared down.</summary>
-    private static string Alive(StoreSession session, long silentMs = NodeRow.VanishedAfterMs) =>
-        $"state IN ({(int)NodeState.Starting}, {(int)NodeState.Running}, {(int)NodeState.Leaving}) AND {session.NowMs} - seen_ms <= {silentMs}";
+    private static string Alive(StoreSession session) =>
+        $"state IN ({(int)NodeState.Starting}, {(int)NodeState.Running}, {(int)NodeState.Leaving}) AND {session.NowMs} - seen_ms <= {NodeRow.VanishedAfterMs}";
 }

@@ -310,9 +310,8 @@ internal static class Migrations
                 ALTER TABLE outbox ADD COLUMN earlier Bytes;
                 """),
         new(13, "change log",
-            // Adds the log of checkpoints that are not in the tables yet. Running nodes of the previous release keep working: their
-            // supported_schema is 0, and no log is started while such a node is alive. If one appears later, the constraint rejects its
-            // takeover of a shard with a log. Any later migration that raises the epochs must therefore raise log_epoch too.
+            // Adds the log of checkpoints that are not in the tables yet. The constraint keeps an earlier release from taking over a shard with a log.
+            // Any later migration that raises the epochs must therefore raise log_epoch too. The supported_schema of an earlier release is 0.
             Sql: """
                 CREATE TABLE change_log (
                     shard       Integer NOT NULL,
@@ -329,18 +328,16 @@ internal static class Migrations
             PostgreSqlSuffix = "ALTER TABLE change_log ALTER COLUMN changes SET STORAGE EXTERNAL, SET (toast_tuple_target = 8160);",
         },
         new(14, "patches",
-            // Lets the table entity hold patches, which only change logs bring there. No log is started while a node with a lower
-            // supported_schema is alive. If one appears later, the constraint rejects its takeover of a shard that has written a patch. Any
-            // later migration that raises the epochs must therefore raise patch_epoch too.
+            // Lets the table entity hold patches, which only change logs bring there. The constraint keeps an earlier release from taking over a shard
+            // that has written a patch. Any later migration that raises the epochs must therefore raise patch_epoch too.
             Sql: "ALTER TABLE shard ADD COLUMN patch_epoch Long CONSTRAINT upgrade_this_node_to_read_patches CHECK (patch_epoch = epoch);"),
         new(15, "call rows",
-            // Lets the table entity hold the inputs of pending calls. None is written while a node with a lower supported_schema is alive. If one appears
-            // later, the constraint rejects its takeover. Any later migration that raises the epochs must therefore raise call_epoch too.
-            // Groups of outcomes (BatchOutcome.others) wait for the same condition.
+            // Lets the table entity hold the inputs of pending calls, and the outbox groups of outcomes (BatchOutcome.others). The constraint keeps an
+            // earlier release from taking over a shard after its next checkpoint. Any later migration that raises the epochs must raise call_epoch too.
             Sql: "ALTER TABLE shard ADD COLUMN call_epoch Long CONSTRAINT upgrade_this_node_to_read_call_rows CHECK (call_epoch = epoch);"),
         new(16, "deployments",
             // A deployment applies to its configuration version and to all later ones, up to the next deployment. An empty archive stands for
-            // the folders of the nodes. No deployment is stored while a node with a lower supported_schema is alive.
+            // the folders of the nodes.
             Sql: """
                 CREATE TABLE deployment (
                     version   Long PRIMARY KEY,
@@ -428,25 +425,14 @@ internal static class Migrations
     /// <summary>The first schema version that records previous store ids.</summary>
     public const int EarlierRuns = 5;
 
-    /// <summary>
-    /// The latest migration that must wait until all nodes of older releases have stopped. Such a node would duplicate work or fail.
-    /// </summary>
-    public const int LastExclusive = 12;
+    /// <summary>The schema version of release 0.9, the oldest release whose nodes may run beside this one.</summary>
+    public const int OldestPeer = 19;
 
     /// <summary>The first schema version in which nodes register themselves.</summary>
     public const int ClusterNodes = 6;
 
     /// <summary>The first schema version with a change log.</summary>
     public const int ChangeLog = 13;
-
-    /// <summary>The first schema version with patches.</summary>
-    public const int Patches = 14;
-
-    /// <summary>The first schema version in which pending calls have rows of their own.</summary>
-    public const int CallRows = 15;
-
-    /// <summary>The first schema version with deployed code.</summary>
-    public const int Deployments = 16;
 
     /// <summary>The schema version that this binary reads and writes.</summary>
     public static int Latest => All[^1].Number;

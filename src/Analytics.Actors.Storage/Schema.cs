@@ -11,9 +11,11 @@ internal static class Schema
     /// Migrates and pins the store. Call this inside a transaction. If several nodes open a database concurrently, the first creates everything and the
     /// others find it complete.
     /// </summary>
-    public static async ValueTask<StoreIdentity> OpenAsync(StoreSession session, string group, int shardCount)
+    public static async ValueTask<StoreIdentity> OpenAsync(StoreSession session, string group, int shardCount, EarlierNodes earlierNodes)
     {
         await session.LockSchemaAsync(isStart: true).ConfigureAwait(false);
+        var version = await ReadVersionAsync(session).ConfigureAwait(false);
+        await earlierNodes.RequireStoppedAsync(session, version).ConfigureAwait(false);
         await MigrateAsync(session).ConfigureAwait(false);
         return await PinAsync(session, group, shardCount).ConfigureAwait(false);
     }
@@ -34,8 +36,6 @@ internal static class Schema
     {
         await session.ApplyAsync(Migrations.VersionTable).ConfigureAwait(false);
         var version = await ReadVersionAsync(session).ConfigureAwait(false);
-        if (version is >= Migrations.ClusterNodes and < Migrations.LastExclusive)
-            StoreChecks.RequireNoEarlierNodes(session.Location, await MembershipQueries.ReadEarlierNodesAsync(session).ConfigureAwait(false));
         List<Migration> missing = [.. Migrations.All.Where(migration => migration.Number > version)];
         if (version > 0 && missing.Count > 0)
             await session.LockTablesAsync([.. missing.SelectMany(step => step.Tables.Concat(step.AlteredTables)).Distinct()]).ConfigureAwait(false);

@@ -19,13 +19,9 @@ internal static class StoreChecks
     }
 
     /// <param name="nodes">The names of the running nodes of an earlier release.</param>
-    public static void RequireNoEarlierNodes(string database, IReadOnlyList<string> nodes)
-    {
-        if (nodes.Count == 0) return;
-        throw new MigrationBlockedException(
-            $"Nodes of an earlier release ({string.Join(", ", nodes)}) are using {database} and cannot run together with this release. Stop them. "
-                + "This node starts after they have stopped.");
-    }
+    public static MigrationBlockedException EarlierNodesRun(string database, IReadOnlyList<string> nodes) => new(
+        $"Nodes of an earlier release ({string.Join(", ", nodes)}) are using {database}. {Migrations.Binary} cannot run together with a release before 0.9. "
+        + $"Upgrade them to 0.9 first, or stop them. This node starts after they have stopped, or {EarlierNodes.SilenceMs / 1_000} s after they were killed.");
 
     /// <param name="blocker">The sessions that use a table of the migration.</param>
     public static MigrationBlockedException TablesInUse(string database, string blocker) => new(

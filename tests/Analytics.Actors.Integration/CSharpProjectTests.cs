@@ -23,7 +23,7 @@ public sealed class CSharpProjectTests : IDisposable
     [ReleaseFact, Trait(Tier.Trait, Tier.Gate)]
     public async Task A_module_of_the_last_release_keeps_its_own_libraries_its_results_and_its_version()
     {
-        var release = Path.GetFullPath(Releases.Programs[^1], SharedData.Checkout!);
+        var release = Releases.Programs[^1];
         await BuildAsync(NewerJson + NewerHttp + CoreIn(Path.GetDirectoryName(release)!), """
             public sealed class Own : SynchronousModule
             {

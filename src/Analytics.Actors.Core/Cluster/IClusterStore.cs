@@ -15,9 +15,6 @@ internal interface IClusterStore : IMembershipStore
     /// <summary>Reads all rows, ordered by node id.</summary>
     ValueTask<IReadOnlyList<NodeRow>> ReadNodesAsync(CancellationToken cancellation);
 
-    /// <summary>Returns true if no node may be running whose release cannot read the formats of schema 15.</summary>
-    ValueTask<bool> IsUpgradeCompleteAsync(CancellationToken cancellation);
-
     /// <summary>Reads the last owner of each shard, ordered by shard. The owner's name is empty for a released or fenced shard.</summary>
     ValueTask<IReadOnlyList<ShardOwnerRow>> ReadOwnersAsync(CancellationToken cancellation);
 

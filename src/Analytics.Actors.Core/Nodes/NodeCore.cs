@@ -52,7 +52,6 @@ internal sealed class NodeCore
     private long clockMs;
     private bool isStopping;
     private bool isHolding;
-    private bool isUpgradeComplete;
     private ShardSettings shardSettings;
     private long requestedVersion;
 
@@ -196,10 +195,6 @@ internal sealed class NodeCore
                 sources.Receive(ends, nowMs);
                 if (!isPeriodic) break;
                 foreach (var slot in slots.Values) Enter(slot).Shard?.UpdateEndOffsets(ends, nowMs);
-                break;
-            case UpgradeCompleted:
-                isUpgradeComplete = true;
-                foreach (var shard in Running) shard.Outputs.UsesSchema15 = true;
                 break;
             case SourceClosed closed: sources.Close(closed.Partition); break;
             case CallReturned returned: Touch(returned.Call.Shard)?.CallReturned(
@@ -398,7 +393,6 @@ internal sealed class NodeCore
         Enter(slot);
         var shard = new Shard(shardSettings, recovered, new TurnBudget(settings.Meter, settings.TurnCostMax), nowMs);
         if (isHolding) shard.Calls.Hold();
-        shard.Outputs.UsesSchema15 = isUpgradeComplete;
         suspensions.Started(shard, nowMs);
         slot.Shard = shard;
         slot.Phase = ShardPhase.Running;

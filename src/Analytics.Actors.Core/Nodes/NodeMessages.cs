@@ -59,9 +59,6 @@ internal sealed record CallRunning(CallId Call, long ElapsedMs) : NodeMessage;
 /// <summary>The epochs of the shards in the store. A shard that neither commits nor loads would otherwise never notice that it was fenced.</summary>
 internal sealed record EpochsSeen(IReadOnlyDictionary<ShardId, Epoch> Epochs) : NodeMessage;
 
-/// <summary>No node of an earlier release runs. This never changes back, because the store refuses to start an earlier release.</summary>
-internal sealed record UpgradeCompleted : NodeMessage;
-
 /// <summary>A source partition is closed because its topic is not in the configuration.</summary>
 internal sealed record SourceClosed(TopicPartition Partition) : NodeMessage;
 

@@ -55,9 +55,6 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     /// <summary>The size of the messages for other shards that are not in the outbox yet, in bytes.</summary>
     public long ForwardedBytes { get; private set; }
 
-    /// <summary>True if no node of an earlier release runs, so the shard may write <see cref="CallRows"/> and <see cref="BatchOutcome.Others"/>.</summary>
-    public bool UsesSchema15 { get; set; }
-
     /// <summary>The shard's settings, with the latest known size limits of the topics.</summary>
     public ShardSettings Settings { get => settings; set => settings = value; }
 
@@ -80,7 +77,7 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     public bool TryForward(in CommonOutcome common, in StationOutcome own)
     {
         if (common.Batch.IsHome) return false;
-        if (!UsesSchema15 || !outcomes.TryJoin(common, own))
+        if (!outcomes.TryJoin(common, own))
         {
             var (to, source) = (common.Batch.ShardOf(common.Module, settings.ShardCount)!.Value, common.Batch.Source);
             if (to == shard.Value) return false;

@@ -40,15 +40,10 @@ internal sealed class InputProgress
     /// <summary>Returns the earliest time at which the records before an offset are known to have been in the log.</summary>
     public long LoggedMs(long untilOffset, long nowMs) => untilOffset <= Last?.Next ? Last.Value.TimeMs : nowMs;
 
-    public void Reset(long completeMs)
-    {
-        pending = default;
-        CompleteMs = completeMs;
-    }
-
     public void ClockSetBack(long nowMs)
     {
-        Reset(Math.Min(CompleteMs, nowMs));
+        pending = default;
+        CompleteMs = Math.Min(CompleteMs, nowMs);
         if (Last is { } last) Last = last with { TimeMs = Math.Min(last.TimeMs, nowMs - 1) };
     }
 }

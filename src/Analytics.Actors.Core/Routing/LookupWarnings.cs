@@ -5,13 +5,10 @@ namespace Analytics.Actors.Core.Routing;
 /// <summary>Names the limits that apply when a topic gets a lookup, loses it, or gets another one. docs/reference/limits.md lists them.</summary>
 internal static class LookupWarnings
 {
-    /// <param name="hasEarlierNodes">True while a node of an earlier release may be running.</param>
-    public static IEnumerable<string> Of(PipelineConfiguration from, PipelineConfiguration to, bool hasEarlierNodes)
+    public static IEnumerable<string> Of(PipelineConfiguration from, PipelineConfiguration to)
     {
         var changed = to.Topics.Values.Where(topic => from.Topics.TryGetValue(topic.Name, out var before) && before.Lookup?.Name != topic.Lookup?.Name)
             .ToLookup(topic => topic.View is { HasTimers: true });
-        if (hasEarlierNodes && changed.Count > 0)
-            yield return "Nodes of an earlier release are running, and can lose attempts or leave connectors behind. Upgrade them before you change a lookup.";
         foreach (var lookup in changed[true].Select(view => view.Lookup).OfType<LookupConfiguration>().DistinctBy(lookup => lookup.Name))
         {
             if (to.DeviceWindows[lookup.WindowName].Lookup!.Entries is not null || from.DeviceWindows.ContainsKey(lookup.WindowName)) continue;

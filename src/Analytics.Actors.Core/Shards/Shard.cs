@@ -522,7 +522,6 @@ internal sealed class Shard
             DeadLettersExpired = expired,
             Release = release && MayRelease,
             Version = settings.ConfigurationVersion,
-            UsesSchema15 = Outputs.UsesSchema15,
         };
         committing = (checkpoint, Outputs.Outbox.TakeHeld(), nowMs);
         couldRelease.Taken = MayRelease;

@@ -83,7 +83,7 @@ internal sealed class ShardMessages(
         if (entries.Count + acks.Count > 0 || asks) Send(asks, nowMs, effects);
     }
 
-    public ShardMessage NewMessage(int to) => new() { StoreId = settings.StoreId, From = shard, To = to, ReportsProgress = settings.ReportsLogEnds };
+    public ShardMessage NewMessage(int to) => new() { StoreId = settings.StoreId, From = shard, To = to, ReportsProgress = true };
 
     public InboundChannel ChannelFrom(int from, string name) => receiver.ChannelOf(from, name);
 

@@ -61,10 +61,9 @@ internal static class StationStateWriter
     // Most calls end before their second checkpoint, so a row of their own would cost more than it saves.
     private static void SaveRow(Station station, Trigger trigger, int position, List<EntityState> rows, StateWriter state)
     {
-        var calls = station.Context.Calls;
-        var isDue = trigger.Row > 0 ? !trigger.IsInputSaved
-            : station.Context.Outputs.UsesSchema15 && (trigger.IsInputSaved || calls.Modules.Delayed.Contains(trigger.Module))
-                && (position >= LongQueue || HoldsData(trigger));
+        var isLongLived = trigger.IsInputSaved || station.Context.Calls.Modules.Delayed.Contains(trigger.Module);
+        var needsRow = isLongLived && (position >= LongQueue || HoldsData(trigger));
+        var isDue = trigger.Row > 0 ? !trigger.IsInputSaved : needsRow;
         trigger.IsInputSaved = true;
         if (!isDue) return;
         if (trigger.Row == 0) trigger.Row = trigger.Id;

@@ -15,10 +15,6 @@ internal sealed class OwnedChangeLogs(ChangeLogLimits limits) : IDisposable
 
     private readonly ConcurrentDictionary<ShardId, OwnedChangeLog> logs = [];
     private readonly Lock gate = new();
-    private volatile bool hasEarlierNodes;
-
-    /// <summary>True while a node runs that cannot read a change log with patches. It must be able to take over any shard, so nothing is appended.</summary>
-    public bool HasEarlierNodes { get => hasEarlierNodes; set => hasEarlierNodes = value; }
 
     public OwnedChangeLog? Find(ShardId shard) => logs.GetValueOrDefault(shard);
 
@@ -52,7 +48,7 @@ internal sealed class OwnedChangeLogs(ChangeLogLimits limits) : IDisposable
     }
 
     /// <summary>Returns the logs that must be compacted even if their shards take no checkpoint.</summary>
-    public List<OwnedChangeLog> Overdue() => [.. logs.Values.Where(log => log.IsOlderThan(HasEarlierNodes ? TimeSpan.Zero : limits.Age))];
+    public List<OwnedChangeLog> Overdue() => [.. logs.Values.Where(log => log.IsOlderThan(limits.Age))];
 
     /// <summary>Ends the claims of a group whose transaction has ended with these outcomes.</summary>
     public void Finish(PlannedWrite[] writes, IReadOnlyList<CheckpointOutcome> outcomes)
@@ -93,7 +89,7 @@ internal sealed class OwnedChangeLogs(ChangeLogLimits limits) : IDisposable
 
     private bool MayAppend(OwnedChangeLog log, ShardCheckpoint checkpoint, int factor)
     {
-        if (HasEarlierNodes || checkpoint.Release) return false;
+        if (checkpoint.Release) return false;
         var bytes = ShardChanges.BytesOf(checkpoint);
         var isLarge = checkpoint.Entities.Count > limits.LargeEntities || bytes > limits.LargeBytes;
         if (bytes > limits.CheckpointBytes || (isLarge && !log.Recent.AreRewrittenBy(checkpoint))) return false;

@@ -11,7 +11,7 @@ public sealed class ClientUpgradeTests
     [ReleaseFact]
     public async Task The_stations_of_an_old_node_fail_with_its_name_and_all_others_answer()
     {
-        var release = Path.GetFullPath(Releases.Programs[^1], SharedData.Checkout ?? Environment.CurrentDirectory);
+        var release = Releases.Programs[^1];
         await using var cluster = await Cluster.StartAsync((folder, _) => $"store.path={folder.File("cluster.db")}");
         await using var feed = new NumberedFeed(cluster, 1);
         var old = cluster.StartNode("old", program: release);

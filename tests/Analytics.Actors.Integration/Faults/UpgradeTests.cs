@@ -23,7 +23,7 @@ public class UpgradeTests(ITestOutputHelper output)
     public static IEnumerable<object[]> Cases => Releases.Programs
         .SelectMany(program => new object[][] { [program, "PostgreSQL", true], [program, "SQLite", true], [program, "SQLite", false] });
 
-    public static IEnumerable<object[]> LastTwoReleases => Releases.Programs.TakeLast(2).Select(program => new object[] { program });
+    public static IEnumerable<object[]> RollingReleases => Releases.Programs.Where(Releases.HasRollingUpgrade).Select(program => new object[] { program });
 
     [ReleaseFact]
     public Task A_killed_node_of_the_last_release_is_continued_on_SQLite() => UpgradeAsync(Releases.Programs[^1], "SQLite", isKilled: true);
@@ -38,7 +38,7 @@ public class UpgradeTests(ITestOutputHelper output)
     public Task A_rolling_upgrade_under_traffic_counts_every_record_once() => RollAsync(Releases.Programs[^1], killsFirst: true, nodeCount: 2);
 
     [ReleaseTheory]
-    [MemberData(nameof(LastTwoReleases))]
+    [MemberData(nameof(RollingReleases))]
     [Trait(Suite.Trait, Suite.Faults)]
     public Task A_graceful_rolling_upgrade_counts_every_record_once(string release) => RollAsync(release, killsFirst: false);
 
@@ -50,9 +50,8 @@ public class UpgradeTests(ITestOutputHelper output)
         .Where(line => line.Contains("MemberRemoved: ", StringComparison.Ordinal)).ShouldBeEmpty();
 
     /// <param name="isKilled">True to kill the release's nodes, false to stop them gracefully.</param>
-    private async Task UpgradeAsync(string release, string kind, bool isKilled)
+    private async Task UpgradeAsync(string program, string kind, bool isKilled)
     {
-        var program = Path.GetFullPath(release, SharedData.Checkout ?? Environment.CurrentDirectory);
         File.Exists(program).ShouldBeTrue($"ANALYTICS_TEST_RELEASE names {program}, which does not exist");
         var end = isKilled ? Signal.Kill : Signal.Terminate;
         var address = await SharedPostgreSql.CreateDatabaseAsync();
@@ -72,12 +71,14 @@ public class UpgradeTests(ITestOutputHelper output)
         var router = cluster.StartNode("node-2", program: program, more: "roles=router");
         await cluster.StartedAsync(router);
         await cluster.UploadedAsync(20, Limit);
+        var early = Releases.HasRollingUpgrade(program) ? null : await StartWaitingNodeAsync(cluster, feed);
         await shards.EndAsync(end);
         await feed.MoreAsync(60);
         await router.EndAsync(end);
         await feed.MoreAsync(20);
 
-        foreach (var node in new[] { "node-1", "node-3" }) cluster.StartNode(node);
+        cluster.StartNode("node-1");
+        if (early is null) cluster.StartNode("node-3");
         var today = cluster.Nodes.Where(node => node.Name != "node-2").ToList();
         foreach (var node in today) await cluster.StartedAsync(node);
         await feed.MoreAsync(20);
@@ -92,15 +93,22 @@ public class UpgradeTests(ITestOutputHelper output)
         verdict.Wrong.ShouldBe("");
     }
 
+    private static async Task<Cluster.ClusterNode> StartWaitingNodeAsync(Cluster cluster, NumberedFeed feed)
+    {
+        var node = cluster.StartNode("node-3");
+        await Wait.UntilAsync(() => node.Logged("Nodes of an earlier release (node-1, node-2)") > 0, Limit, () => $"node-3 waits; {node.Process.State()}");
+        await cluster.UploadedAsync(feed.Count + 20, Limit);
+        return node;
+    }
+
     /// <summary>
     /// Replaces the nodes of a release one by one, while records of an unkeyed topic arrive and both modules keep a history. Each new
     /// node takes the port of its predecessor.
     /// </summary>
-    /// <param name="killsFirst">True to kill the first node. The other nodes of 978e3610 then try to reopen their relay connections to its port.</param>
+    /// <param name="killsFirst">True to kill the first node.</param>
     /// <returns>The log lines of all nodes.</returns>
-    private async Task<List<string>> RollAsync(string release, bool killsFirst, int nodeCount = 3)
+    private async Task<List<string>> RollAsync(string program, bool killsFirst, int nodeCount = 3)
     {
-        var program = Path.GetFullPath(release, SharedData.Checkout ?? Environment.CurrentDirectory);
         var address = await SharedPostgreSql.CreateDatabaseAsync();
         await using var cluster = await Cluster.StartAsync((_, node) => $"store.url={address};Application Name={node}");
         var pipeline = JsonNode.Parse(await File.ReadAllTextAsync(cluster.Pipeline))!;
@@ -130,8 +138,6 @@ public class UpgradeTests(ITestOutputHelper output)
         await verdict.VerifyStoreAsync(cluster, store);
         output.WriteLine($"{verdict}");
         verdict.Wrong.ShouldBe("");
-        foreach (var node in cluster.Nodes)
-            node.AllLines.Count(line => line.Contains("\"event\":\"Relay", StringComparison.Ordinal)).ShouldBeLessThan(10, node.Name);
         return [.. cluster.Nodes.SelectMany(node => node.AllLines)];
 
         async Task AwaitResultsAsync()

@@ -37,8 +37,6 @@ internal sealed class SimulatedExecutor
             Meter = cluster.Bug.MeasuresNoWork ? null : turns,
             TurnCostMax = turns.CostMax,
         });
-        // The other processes write the format of a rolling upgrade.
-        if ((World.Seed + process.Node) % 3 != 0) Core.Handle(new UpgradeCompleted(), process.ClockMs, []);
     }
 
     public int Index { get; }

@@ -43,8 +43,6 @@ partial class MemoryCheckpointStore
         }
     }
 
-    public ValueTask<bool> IsUpgradeCompleteAsync(CancellationToken cancellation) => ValueTask.FromResult(true);
-
     public ValueTask<IReadOnlyList<ShardOwnerRow>> ReadOwnersAsync(CancellationToken cancellation)
     {
         cancellation.ThrowIfCancellationRequested();

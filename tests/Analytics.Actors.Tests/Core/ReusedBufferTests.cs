@@ -30,9 +30,10 @@ public class ReusedBufferTests
         node.Complete("a", "S1", Result("""{"a":1}"""));
         node.Advance(10_000);
 
-        var stations = node.Checkpoints.SelectMany(checkpoint => checkpoint.Entities).Where(row => row is { Kind: EntityKind.Station, State: not null })
-            .Select(row => Reencoded(StationState.Parser, row.State!)).ToList();
-        var triggers = stations.SelectMany(station => station.Triggers).ToList();
+        var rows = node.Checkpoints.SelectMany(checkpoint => checkpoint.Entities).Where(row => row.State is not null).ToLookup(row => row.Kind);
+        var stations = rows[EntityKind.Station].Select(row => Reencoded(StationState.Parser, row.State!)).ToList();
+        var callRows = rows[EntityKind.Call].Select(row => Reencoded(TriggerState.Parser, row.State!));
+        var triggers = stations.SelectMany(station => station.Triggers).Concat(callRows).ToList();
         triggers.ShouldContain(trigger => trigger.Awaits.Count > 0);
         triggers.ShouldContain(trigger => trigger.IncompleteDueMs > 0);
         triggers.ShouldContain(trigger => trigger.Topics.Any(topic => topic.Superseded && !topic.Json.IsEmpty));

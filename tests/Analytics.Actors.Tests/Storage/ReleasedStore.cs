@@ -44,6 +44,15 @@ internal sealed class ReleasedStore : IDisposable
         NodesSeen(DateTimeOffset.UnixEpoch);
     }
 
+    public (string Group, int Shards) Pins
+    {
+        get
+        {
+            var row = Rows("SELECT consumer_group, shard_count FROM store").ShouldHaveSingleItem();
+            return ((string)row[0], Convert.ToInt32(row[1], CultureInfo.InvariantCulture));
+        }
+    }
+
     /// <summary>Sets the time of the last heartbeat of the release's nodes.</summary>
     public void NodesSeen(DateTimeOffset last) => Run($"UPDATE cluster_node SET seen_ms = {last.ToUnixTimeMilliseconds()}");
 
@@ -148,7 +157,7 @@ internal sealed class ReleasedStore : IDisposable
         return unpacked.ToArray();
     }
 
-    private void Run(string sql)
+    public void Run(string sql)
     {
         using var connection = Open();
         using var command = connection.CreateCommand();

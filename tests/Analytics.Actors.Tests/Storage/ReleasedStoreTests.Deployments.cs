@@ -22,7 +22,7 @@ public sealed partial class ReleasedStoreTests
     public async Task Deployed_code_is_unpacked_and_keeps_its_rollback_and_its_trials(string name)
     {
         using var released = new ReleasedStore(name, server);
-        var (group, shards) = Pins(released);
+        var (group, shards) = released.Pins;
         await using var store = (CheckpointStore)released.Connect();
         await store.OpenAsync(group, shards, default);
         await store.RemoveUnusedArchivesAsync(null, default);
@@ -45,7 +45,7 @@ public sealed partial class ReleasedStoreTests
     public async Task The_activity_counters_of_a_released_node_are_readable(string name)
     {
         using var released = new ReleasedStore(name, server);
-        var (group, shards) = Pins(released);
+        var (group, shards) = released.Pins;
         var stored = released.Rows("SELECT session, counters FROM node_activity");
         stored.ShouldNotBeEmpty();
         await using var store = (CheckpointStore)released.Connect();

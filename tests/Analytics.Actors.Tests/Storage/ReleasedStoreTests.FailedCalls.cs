@@ -75,7 +75,7 @@ public sealed partial class ReleasedStoreTests
     public async Task A_trial_keeps_its_accepted_failures(string name)
     {
         using var released = new ReleasedStore(name, server);
-        var (group, shards) = Pins(released);
+        var (group, shards) = released.Pins;
         await using var store = (CheckpointStore)released.Connect();
         await store.OpenAsync(group, shards, default);
         (await store.ReadTrialsAsync(default)).Single(trial => trial.Module == Check).Accepted.ShouldBe(["check:60896441", "check_window:60896441"]);

@@ -52,7 +52,7 @@ public sealed partial class ReleasedStoreTests
     public void The_change_log_of_the_killed_node_is_newer_than_its_tables()
     {
         using var released = new ReleasedStore(FourthKilledOnServer, server);
-        released.Rows("SELECT shard FROM change_log GROUP BY shard HAVING count(*) > 1").Count.ShouldBe(Pins(released).Shards);
+        released.Rows("SELECT shard FROM change_log GROUP BY shard HAVING count(*) > 1").Count.ShouldBe(released.Pins.Shards);
         var contents = released.Contents();
         var compacted = released.Rows("SELECT * FROM entity");
         PrivateReadings(compacted).ShouldBe(ReadingsIn(FourthStoppedOnServer));

@@ -26,6 +26,8 @@ namespace Analytics.Actors.Tests.Storage;
 [Trait("Tier", "Component")]
 public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClassFixture<PostgreSqlServer>
 {
+    private const int FirstSchemaWithDeployments = 16;
+
     /// <summary>A database that was stopped gracefully and then renewed, as after a restored backup.</summary>
     private const string Stopped = "9b3b363-stopped.db.gz";
 
@@ -83,7 +85,7 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
         var superseded = released.Rows(Superseded);
 
         await using var store = released.Connect();
-        var (group, shards) = Pins(released);
+        var (group, shards) = released.Pins;
         var identity = await store.OpenAsync(group, shards, default);
         identity.SchemaVersion.ShouldBe(Migrations.Latest);
         foreach (var (table, rows) in await ReadAsync(store, identity, schema, left))
@@ -110,7 +112,7 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
     public async Task The_shards_of_a_released_store_resume_where_they_stopped(string name)
     {
         using var released = new ReleasedStore(name, server);
-        var (group, shards) = Pins(released);
+        var (group, shards) = released.Pins;
         var contents = released.Contents();
         var keys = contents["entity"].ConvertAll(row => (Kind: (EntityKind)Number(row[1]), Key: Line(row[2]).Split('\u001f')));
         var stations = keys.Where(entity => entity.Kind is EntityKind.Station or EntityKind.Window).Select(entity => entity.Key[0]).Distinct()
@@ -175,7 +177,7 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
     {
         const string Returned = "MODULE-OUTPUT-EVALUATION_MODEL";
         using var released = new ReleasedStore(name, server);
-        var (group, count) = Pins(released);
+        var (group, count) = released.Pins;
         var pipeline = PipelineOf(released);
         LegacyOutputs.TopicsOf(pipeline).Select(topic => topic.Name).ShouldContain(Returned);
         List<string> stations = [];
@@ -212,10 +214,15 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
     [InlineData(Killed)]
     [InlineData(KilledOnServer)]
     [InlineData(SecondKilled)]
+    [InlineData(ThirdKilledOnServer)]
+    [InlineData(FourthKilled)]
+    [InlineData("cb597572-killed.sql.gz")]
+    [InlineData("7d826edc-killed.db.gz")]
+    [InlineData("7d826edc-killed.sql.gz")]
     public async Task A_released_store_is_not_upgraded_while_its_nodes_are_running(string name)
     {
         using var released = new ReleasedStore(name, server);
-        var (group, shards) = Pins(released);
+        var (group, shards) = released.Pins;
         var tables = released.Tables();
         released.NodesSeen(DateTimeOffset.UtcNow.AddMinutes(10));
         await using (var early = released.Connect())
@@ -232,7 +239,7 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
 
     private static CoreNode Start(ReleasedStore released, PipelineConfiguration pipeline)
     {
-        var (group, shards) = Pins(released);
+        var (group, shards) = released.Pins;
         var version = Number(released.Rows("SELECT max(number) FROM configuration")[0][0]);
         return new CoreNode(pipeline, new CoreNodeOptions
         {
@@ -253,12 +260,6 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
         PipelineFiles.Valid((string)released.Rows("SELECT text FROM configuration ORDER BY number DESC")[0][0]);
 
     private static bool IsKilled(string name) => name.Contains("-killed.", StringComparison.Ordinal);
-
-    private static (string Group, int Shards) Pins(ReleasedStore released)
-    {
-        var row = released.Rows("SELECT consumer_group, shard_count FROM store").ShouldHaveSingleItem();
-        return ((string)row[0], (int)Number(row[1]));
-    }
 
     /// <summary>Returns the only station that an operator had paused.</summary>
     private static string Paused(List<object[]> entities) => Line(entities.Where(row => (EntityKind)Number(row[1]) == EntityKind.Station)
@@ -357,7 +358,7 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
                 + (schema >= 10 ? $" | {Line(version.HasExecutionPlans)}" : ""));
         }
 
-        if (schema >= Migrations.Deployments) await ReadDeploymentsAsync((CheckpointStore)store, tables);
+        if (schema >= FirstSchemaWithDeployments) await ReadDeploymentsAsync((CheckpointStore)store, tables);
 
         List<SourcePartition> ruled =
             [.. left["rules_from"].Select(row => new SourcePartition((string)row[0], (int)Number(row[2]), (int)Number(row[1]))).Distinct()];

@@ -22,7 +22,6 @@ internal sealed class ChannelInput(GroupMerge merge, Shard shard, InboundChannel
     private ProgressReport report = new();
     private EventsEnvelope? envelope;
     private long reportMs, askedMs, neededMs, pollMs = PollMinMs;
-    private bool isEarlierRelease;
 
     public override string Name => $"shard {channel.From}";
 
@@ -31,7 +30,7 @@ internal sealed class ChannelInput(GroupMerge merge, Shard shard, InboundChannel
     public override bool HasBacklog => report.HasBacklog;
 
     /// <summary>True if the channel is retired, and neither of the two shards has entries for the other one.</summary>
-    public bool IsDrained => isRetired && entries.Count == 0 && (isEarlierRelease || HasEnded) && !IsSending;
+    public bool IsDrained => isRetired && entries.Count == 0 && HasEnded && !IsSending;
 
     private bool HasEnded => report.IsFinal && channel.Committed >= report.Sequence;
 
@@ -46,15 +45,6 @@ internal sealed class ChannelInput(GroupMerge merge, Shard shard, InboundChannel
     public bool Receive(ShardMessage message, long nowMs)
     {
         if (message.Asks) pollMs = PollMinMs;
-        if (isEarlierRelease == message.ReportsProgress)
-        {
-            isEarlierRelease = !isEarlierRelease;
-            Progress.Reset(isEarlierRelease ? long.MaxValue : 0);
-            report = new ProgressReport();
-            Delivered();
-            return true;
-        }
-
         if (message.Progress is not { } progress || progress.Channel != channel.Name) return entries.Count > 0 || message.Asks;
         if (progress.AskedMs == 0) report = new ProgressReport(report) { HasBacklog = true };
         else if (progress.AskedMs >= report.AskedMs && progress.AskedMs <= askedMs) Accept(progress, nowMs);
@@ -122,7 +112,7 @@ internal sealed class ChannelInput(GroupMerge merge, Shard shard, InboundChannel
 
     public override void ClockSetBack(long nowMs)
     {
-        if (!isEarlierRelease) Progress.ClockSetBack(nowMs);
+        Progress.ClockSetBack(nowMs);
         report = new ProgressReport(report) { AskedMs = 0 };
         for (var count = entries.Count; count > 0; count--) entries.Enqueue((entries.Dequeue().Entry, nowMs));
         reportMs = nowMs;
@@ -156,8 +146,6 @@ internal sealed class ChannelInput(GroupMerge merge, Shard shard, InboundChannel
         var message = shard.Messages.NewMessage(channel.From);
         message.ProgressRequest = new ProgressRequest { Channel = channel.Name, AskedMs = nowMs, AgeMs = nowMs - neededMs };
         if (isRetired) message.ProgressRequest.RetiredIn = shard.ConfigurationVersion;
-        // An earlier release ignores the request. It acknowledges this duplicate, which shows its age.
-        if (report.AskedMs < askedMs) message.Entries.Add(new MessageEntry { Channel = channel.Name });
         requests.Messages.Add(message);
         askedMs = nowMs;
         pollMs = Math.Min(pollMs * 3 / 2, PollMaxMs);

@@ -50,7 +50,7 @@ internal sealed class ConfigurationService(NodeContext node, NodeConnections con
         warnings.AddRange(
             pipeline.SourceTopics.Where(topic => topic.OutputOf is not null)
                 .Select(topic => $"Results are consumed again from output topic {topic.Name}: {pipeline.ConsumeReason(topic)}"));
-        warnings.AddRange(LookupWarnings.Of(from, pipeline, !await store.IsUpgradeCompleteAsync(cancellation).ConfigureAwait(false)));
+        warnings.AddRange(LookupWarnings.Of(from, pipeline));
         var plan = ConfigurationPlan.Of(from, pipeline);
         if (plan.Refused.Count > 0) return new PlannedConfiguration(current.Number, plan, [], warnings);
         var (refused, notes) = await topics.PlanAsync(from, pipeline).ConfigureAwait(false);

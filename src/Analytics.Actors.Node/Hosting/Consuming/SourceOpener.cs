@@ -60,7 +60,6 @@ internal sealed class SourceOpener : IAsyncDisposable
     private readonly SemaphoreSlim wake = new(0);
     private readonly ConcurrentDictionary<TopicPartition, SourceOpening> openings = [];
     private readonly SemaphoreSlim polling = new(1, 1);
-    private bool isUpgradeComplete;
 
     // The partitions to open or reopen. A request is removed by its object reference, so a newer request for the same partition remains.
     private readonly ConcurrentDictionary<TopicPartition, object> unopened = [];
@@ -231,8 +230,6 @@ internal sealed class SourceOpener : IAsyncDisposable
         if (store is not IClusterStore cluster) return;
         var owners = await cluster.ReadOwnersAsync(stopping.Token).ConfigureAwait(false);
         shards.Post(new EpochsSeen(owners.ToDictionary(owner => owner.Shard, owner => owner.Epoch)));
-        if (!isUpgradeComplete && (isUpgradeComplete = await cluster.IsUpgradeCompleteAsync(stopping.Token).ConfigureAwait(false)))
-            shards.Post(new UpgradeCompleted());
     }
 
     private void WatchEnds(ShardSettings current, IReadOnlyDictionary<string, int> partitions, HashSet<string> unfit)

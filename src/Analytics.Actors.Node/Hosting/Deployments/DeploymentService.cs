@@ -32,14 +32,6 @@ internal sealed class DeploymentService(
 
     public AutomaticRollback Rollback => field ??= new(node, pool, new RollbackPlanner(node, configurations, versions), Rehearsals);
 
-    /// <exception cref="ConfigurationRefusedException">A node of an earlier release may be running.</exception>
-    public async Task RequireUpgradeAsync(CancellationToken cancellation)
-    {
-        if (await Store.ReadNodesWithoutDeploymentsAsync(cancellation).ConfigureAwait(false) is not [_, ..] nodes) return;
-        throw new ConfigurationRefusedException($"The release on {string.Join(", ", nodes)} cannot run deployed code. Upgrade all nodes first. "
-            + "If a node is gone, run \"analytics cluster down NODE\".");
-    }
-
     /// <inheritdoc cref="CodeCache.ReceiveAsync"/>
     public async Task<ArchiveSummary> ReceiveAsync(Stream upload, CancellationToken cancellation)
     {

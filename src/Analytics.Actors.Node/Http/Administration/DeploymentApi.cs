@@ -57,7 +57,6 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
     private Task<IResult> RespondAsync(HttpRequest request, Func<HttpRequest, Task<JsonObject>> work) => ConfigurationApi.Respond(async () =>
     {
         if (!node.Options.Code.Deploy) throw new RequestRefusedException(StatusCodes.Status403Forbidden, $"On {node.Options.NodeId}, {CodeCache.NotAllowed}.");
-        await Admin.Deployments.RequireUpgradeAsync(request.HttpContext.RequestAborted);
         return await work(request);
     });
 

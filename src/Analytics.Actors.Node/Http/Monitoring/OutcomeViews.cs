@@ -59,9 +59,7 @@ internal static class OutcomeViews
         }),
     ];
 
-    // Nodes of earlier releases report only took_ms.
-    private static decimal TookUs(JsonObject line) =>
-        line["took_us"] is { } us ? ClusterMerge.Number(us) : ClusterMerge.Number(line["took_ms"]) * 1_000;
+    private static decimal TookUs(JsonObject line) => ClusterMerge.Number(line["took_us"]);
 
     private static IEnumerable<T> Sort<T>(IEnumerable<T> outcomes, string order, Func<T, decimal> time, Func<T, decimal> took) =>
         order == "slowest" ? outcomes.OrderByDescending(took).ThenByDescending(time) : outcomes.OrderByDescending(time);

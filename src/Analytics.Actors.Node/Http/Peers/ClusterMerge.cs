@@ -72,9 +72,6 @@ internal static class ClusterMerge
                 if (line["scores"] is JsonObject scored) scores.Add((name, scored));
                 line.Remove("scores");
                 outages.AddRange(OutageView.In(line));
-                // A node of release 0.8 has only the totals of all versions.
-                foreach (var code in new[] { line, line["handler"] }.Where(code => code?["calls"] is not null))
-                    code!["current"] ??= new JsonObject { ["calls"] = code["calls"]!.DeepClone(), ["call_seconds"] = Number(code["call_seconds"]) };
                 if (modules.TryGetValue(name, out var sum)) Add(sum, line);
                 else modules[name] = line;
                 var nodes = modules[name]["nodes"] as JsonArray;

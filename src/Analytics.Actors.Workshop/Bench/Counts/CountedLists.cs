@@ -35,7 +35,6 @@ internal sealed class CountedLists
             Called = call => call.Input.TryGetSeries("kw", out _),
             Outcome = new CallOutcome(CallOutcomeKind.Result, """{"mean":59.954166666666666}"""u8.ToArray(), ""),
         });
-        core.Handle(new UpgradeCompleted(), nowMs);
     }
 
     /// <summary>Delivers about this many values for each station, and returns the bytes per station event.</summary>

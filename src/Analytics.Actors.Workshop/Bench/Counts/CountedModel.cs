@@ -24,7 +24,6 @@ internal static class CountedModel
         {
             CheckpointIntervalMs = (long)new CheckpointOptions().Idle.TotalMilliseconds, Outcome = result, Queued = (ListWorkload.Mean, queue),
         });
-        core.Handle(new UpgradeCompleted(), nowMs);
         core.Read(partition, [.. Enumerable.Range(0, Records).Select(offset => new LogRecord(partition, offset, nowMs, workload.At(offset).Value))], nowMs);
         core.Settle(nowMs);
         while (queue.Take() is { } next) core.Handle(new CallReturned(next.Call.Id, result, true), nowMs += StepMs);

@@ -2,7 +2,6 @@ using System.Text;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Simulation;
@@ -15,14 +14,14 @@ namespace Analytics.Actors.Tests.Core.Batches;
 /// <summary>Tests the messages that carry the outcomes of several stations to the shard of their batch.</summary>
 public class OutcomeGroupTests
 {
-    private const int Shards = 4;
+    private const int Shards = 4, TooSmallForGroups = 1;
 
     private static readonly string[] Stations = [.. Enumerable.Range(0, 60).Select(number => $"S{number}")];
 
     [Fact]
-    public void A_shard_sends_one_message_per_batch_unless_an_earlier_release_may_receive_it()
+    public void A_shard_sends_one_message_per_batch()
     {
-        var (grouped, single) = (Run(isUpgraded: true, _ => Result("""{"x":1}""")), Run(isUpgraded: false, _ => Result("""{"x":1}""")));
+        var (grouped, single) = (Run(_ => Result("""{"x":1}""")), Run(_ => Result("""{"x":1}"""), TooSmallForGroups));
 
         Sent(grouped).Count.ShouldBe(3 * (Shards - 1));
         Sent(single).Count.ShouldBeGreaterThan(3 * 30);
@@ -41,7 +40,7 @@ public class OutcomeGroupTests
             1 => Nothing,
             _ => Result($$"""{"of":"{{call.Station}}","value":{{call.Input["value"]}}}"""),
         };
-        var (grouped, single) = (Run(isUpgraded: true, Respond, envelopeBytesMax), Run(isUpgraded: false, Respond, envelopeBytesMax));
+        var (grouped, single) = (Run(Respond, envelopeBytesMax), Run(Respond, TooSmallForGroups));
 
         Sent(grouped).Count.ShouldBeLessThan(Sent(single).Count);
         new BatchEnvelope { Outcomes = { Sent(grouped) } }.SingleOutcomes().ShouldBe(Sent(single), ignoreOrder: true);
@@ -108,14 +107,13 @@ public class OutcomeGroupTests
     }
 
     // All calls end before the next checkpoint, as they do under load.
-    private static CoreNode Run(bool isUpgraded, Func<SeenCall, CallOutcome> respond, int envelopeBytesMax = 512 * 1024)
+    private static CoreNode Run(Func<SeenCall, CallOutcome> respond, int envelopeBytesMax = 512 * 1024)
     {
         var options = new CoreNodeOptions
         {
             Shards = Shards, CheckpointIntervalMs = 1_000, Adjust = settings => settings with { EnvelopeBytesMax = envelopeBytesMax },
         };
         var node = new CoreNode(OneModule("\"retries\": 0, \"coalesce\": \"every\""), options).Module("m", call => respond(call));
-        if (isUpgraded) node.Send(new UpgradeCompleted());
         for (var value = 0; value < 3; value++)
         {
             node.Produce(Meters, Values(value, Stations));

@@ -179,10 +179,8 @@ public sealed class TimeOrderTests
         Pairs(node).Count.ShouldBe(20);
     }
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void A_shard_of_an_earlier_release_holds_nothing_and_a_silent_shard_holds_for_thirty_seconds(bool isEarlierRelease)
+    [Fact]
+    public void A_silent_shard_holds_for_thirty_seconds()
     {
         var node = new CoreNode("""
             { "lookups": { "sites": { "entries": { "D1": "S1" } } },
@@ -193,10 +191,9 @@ public sealed class TimeOrderTests
         node.Produce("PRICES", """{"stationId":"S1"}""");
         node.AdvanceWithEnds(29_000);
         node.Calls.ShouldBeEmpty();
-        if (isEarlierRelease) node.Redeliver(new ShardMessage { StoreId = node.Settings.StoreId });
-        else node.AdvanceWithEnds(2_000);
+        node.AdvanceWithEnds(2_000);
         node.Calls.ShouldHaveSingleItem();
-        node.Events.OfType<InputStalled>().Count().ShouldBe(isEarlierRelease ? 0 : 1);
+        node.Events.OfType<InputStalled>().ShouldHaveSingleItem();
     }
 
     private static CoreNode WithLeaderlessPrices()

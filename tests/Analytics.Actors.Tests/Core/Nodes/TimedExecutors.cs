@@ -38,7 +38,6 @@ internal sealed class TimedExecutors
         sources = new SourceFeed(settings);
         var opened = sources.Open(Partition);
         Broadcast(() => opened, -1);
-        Broadcast(() => new UpgradeCompleted(), -1);
         for (var shard = 0; shard < shards; shard++) Post(shard % executors, new ShardsAssigned([new ShardId(shard)]), -1);
     }
 

@@ -131,9 +131,9 @@ public class OutboxTests
     {
         var node = new CoreNode(OneModule(),
             new CoreNodeOptions { Shards = 2, CheckpointIntervalMs = 1_000, Adjust = settings => settings with { EnvelopeBytesMax = 1_000 } });
-        node.Produce(Meters, Values(1, Enumerable.Range(0, 100).Select(number => $"S{number}").ToArray()));
+        node.Produce(Meters, Values(1, Enumerable.Range(0, 400).Select(number => $"S{number}").ToArray()));
         node.Advance(1_000);
-        ((int)node.Upload("m")["station_count"]!).ShouldBe(100);
+        ((int)node.Upload("m")["station_count"]!).ShouldBe(400);
         var envelopes = node.Logs("batches/METERS/0").ToList();
         envelopes.Count.ShouldBeGreaterThan(3);
         envelopes.ShouldAllBe(entry => entry.Value.Length < 1_000 + 50);

@@ -99,7 +99,7 @@ public sealed class MessageTests
     {
         // A batch of several stations may belong to the other shard, and all messages are dropped here.
         var node = new CoreNode(OneModule("\"batch\": { \"kind\": \"record\", \"deadline\": \"1h\" }"),
-            new CoreNodeOptions { Shards = 2, Adjust = settings => settings with { OutboxBytesMax = 4_000 } });
+            new CoreNodeOptions { Shards = 2, Adjust = settings => settings with { OutboxBytesMax = 3_000 } });
         node.LosesMessages = true;
         string[] stations = [.. Enumerable.Range(0, 8).Select(number => $"S{number}")];
         for (var number = 0; number < 100; number++) node.Write(Meters, Values(number, stations), partition: 0);

@@ -269,7 +269,10 @@ public class InputTests
             .ShouldBe([$"S2\u001f{Meters}"]);
     }
 
-    private static TriggerState Trigger(CoreNode node) => node.Checkpoints
-        .SelectMany(checkpoint => checkpoint.Entities).Where(entity => entity.Kind == EntityKind.Station)
-        .Select(entity => StationState.Parser.ParseFrom(entity.State!)).Last().Triggers[0];
+    private static TriggerState Trigger(CoreNode node)
+    {
+        var rows = node.Checkpoints.SelectMany(checkpoint => checkpoint.Entities).ToLookup(entity => entity.Kind);
+        var station = CallRows.FillIn([rows[EntityKind.Station].Last()], rows[EntityKind.Call].Reverse().DistinctBy(row => row.Key)).Single();
+        return StationState.Parser.ParseFrom(station.State).Triggers[0];
+    }
 }

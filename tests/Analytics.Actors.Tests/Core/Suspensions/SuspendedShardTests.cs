@@ -19,7 +19,6 @@ public class SuspendedShardTests
         var pipeline = OneModule("\"coalesce\": \"every\"", "\"window\": 50");
         var (held, live) = (new CoreNode(pipeline, new CoreNodeOptions { Shards = 2 }), new CoreNode(pipeline));
         foreach (var node in (CoreNode[])[held, live]) node.Module("m", _ => Result("{}"));
-        held.Send(new UpgradeCompleted());
         held.Send(Suspend);
         foreach (var value in Enumerable.Range(1_000_000, 100))
             foreach (var node in (CoreNode[])[held, live]) node.Produce(Meters, Values(value, "S1", "S2", "S3"));
@@ -38,15 +37,6 @@ public class SuspendedShardTests
         Inputs(held).ShouldBe(Inputs(live));
         held.Checkpoints.SelectMany(checkpoint => checkpoint.Entities).Where(row => row is { Kind: EntityKind.Call, State: null })
             .Select(row => row.Key).ShouldBe(callRows.Select(row => row.Key), ignoreOrder: true);
-    }
-
-    [Fact]
-    public void No_call_has_a_row_while_an_earlier_release_may_take_over()
-    {
-        var node = new CoreNode(OneModule("\"coalesce\": \"every\""));
-        node.Send(Suspend);
-        for (var value = 0; value < 10; value++) node.Produce(Meters, Values(value, "S1"));
-        node.Checkpoints.ShouldAllBe(checkpoint => !checkpoint.UsesSchema15 && checkpoint.Entities.All(row => row.Kind != EntityKind.Call));
     }
 
     [Fact]

@@ -36,8 +36,6 @@ internal sealed class UnreliableStore(IClusterStore inner) : IClusterStore
 
     public ValueTask<IReadOnlyList<ShardOwnerRow>> ReadOwnersAsync(CancellationToken cancellation) => Try(() => inner.ReadOwnersAsync(cancellation));
 
-    public ValueTask<bool> IsUpgradeCompleteAsync(CancellationToken cancellation) => Try(() => inner.IsUpgradeCompleteAsync(cancellation));
-
     public ValueTask<IReadOnlyList<ShardId>> FenceNodeAsync(string node, string by, CancellationToken cancellation) =>
         Try(() => inner.FenceNodeAsync(node, by, cancellation));
 

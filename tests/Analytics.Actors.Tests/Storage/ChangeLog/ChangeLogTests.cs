@@ -19,7 +19,8 @@ public sealed class ChangeLogTests(PostgreSqlServer server) : IClassFixture<Post
 {
     // The statements with which the releases before the change log, and those before patches, take over a shard.
     private const string TakeoverWithoutPatches = "UPDATE shard SET epoch = epoch + 1, log_epoch = log_epoch + 1 WHERE shard = 0 RETURNING epoch";
-    private const string EarlierTakeover = "UPDATE shard SET epoch = epoch + 1, owner = 'old', released = false WHERE shard = 0 RETURNING epoch";
+    private const string EarlierTakeover =
+        "UPDATE shard SET epoch = epoch + 1, call_epoch = call_epoch + 1, owner = 'old', released = false WHERE shard = 0 RETURNING epoch";
     private const int Shards = 2;
 
     private static readonly ShardId Zero = new(0);
@@ -161,41 +162,14 @@ public sealed class ChangeLogTests(PostgreSqlServer server) : IClassFixture<Post
         rows.ShouldBeLessThanOrEqualTo(2 * 2_000);
     }
 
-    [Theory]
-    [InlineData(0)]
-    [InlineData(13)]
-    public async Task No_log_is_written_while_a_node_of_an_earlier_release_runs(int supportedSchema)
-    {
-        var store = await OpenAsync();
-        await store.RegisterAsync(Node("new"), default);
-        await store.RegisterAsync(Node("old"), default);
-        await RunAsync($"UPDATE cluster_node SET supported_schema = {supportedSchema}, seen_ms = seen_ms - 600000 WHERE node = 'old' RETURNING 1");
-        var epoch = (await store.TakeOverAsync(Zero, "new", default)).Epoch;
-        for (var number = 1; number <= 3; number++) await store.CommitAsync([Station(epoch, number)], default);
-        (await CountAsync("change_log"), await CountAsync("entity")).ShouldBe((0, 1));
-        await RunAsync(EarlierTakeover);
-
-        epoch = (await store.TakeOverAsync(Zero, "new", default)).Epoch;
-        await store.RegisterAsync(Node("old") with { Session = "upgraded" }, default);
-        for (var number = 4; number <= 6; number++) await store.CommitAsync([Station(epoch, number)], default);
-        (await CountAsync("change_log")).ShouldBe(2);
-    }
-
     [Fact]
-    public async Task Call_rows_wait_for_the_nodes_of_schema_14_and_then_keep_them_from_taking_over()
+    public async Task A_checkpoint_keeps_a_release_without_call_rows_from_taking_over()
     {
         const string TakeoverOfSchema14 =
             "UPDATE shard SET epoch = epoch + 1, log_epoch = log_epoch + 1, patch_epoch = patch_epoch + 1 WHERE shard = 0 RETURNING epoch";
         var store = await OpenAsync();
-        await store.RegisterAsync(Node("old"), default);
-        await RunAsync("UPDATE cluster_node SET supported_schema = 14 RETURNING 1");
-        (await store.IsUpgradeCompleteAsync(default)).ShouldBeFalse();
-        await store.CommitAsync([Station((await store.TakeOverAsync(Zero, "new", default)).Epoch, 1)], default);
         await RunAsync(TakeoverOfSchema14);
-
-        await store.RegisterAsync(Node("old") with { Session = "upgraded" }, default);
-        (await store.IsUpgradeCompleteAsync(default)).ShouldBeTrue();
-        await store.CommitAsync([Station((await store.TakeOverAsync(Zero, "new", default)).Epoch, 2) with { UsesSchema15 = true }], default);
+        await store.CommitAsync([Station((await store.TakeOverAsync(Zero, "new", default)).Epoch, 1)], default);
         await store.TakeOverAsync(Zero, "other", default);
         (await Should.ThrowAsync<StoreUnavailableException>(() => RunAsync(TakeoverOfSchema14))).Message.ShouldContain("upgrade_this_node_to_read_call_rows");
     }
@@ -211,22 +185,18 @@ public sealed class ChangeLogTests(PostgreSqlServer server) : IClassFixture<Post
         await RunAsync(EarlierTakeover);
     }
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task A_heartbeat_compacts_the_log_of_an_idle_shard_if_it_is_old_or_an_earlier_node_appears(bool isOld)
+    [Fact]
+    public async Task A_heartbeat_compacts_the_old_log_of_an_idle_shard()
     {
-        var store = await OpenAsync(new ChangeLogLimits { Age = isOld ? TimeSpan.Zero : TimeSpan.MaxValue });
-        await store.RegisterAsync(Node("other"), default);
+        var store = await OpenAsync(new ChangeLogLimits { Age = TimeSpan.Zero });
         var epoch = (await store.TakeOverAsync(Zero, "node", default)).Epoch;
         await store.CommitAsync([Order(Zero, epoch, 1)], default);
         (await CountAsync("change_log")).ShouldBe(1);
-        if (!isOld) await RunAsync("UPDATE cluster_node SET supported_schema = DEFAULT RETURNING 1");
         await store.RegisterAsync(Node("node"), default);
         await store.BackgroundCompaction;
         (await CountAsync("change_log"), await CountAsync("entity"), await CountAsync("outbox")).ShouldBe((0, 2, 1));
         (await store.CommitAsync([Order(Zero, epoch, 2)], default)).ShouldBe([CheckpointOutcome.Committed]);
-        (await CountAsync("change_log")).ShouldBe(isOld ? 1 : 0);
+        (await CountAsync("change_log")).ShouldBe(1);
     }
 
     [Fact]

@@ -255,12 +255,11 @@ public sealed class LookupChangeTests
     public void The_plan_warns_of_each_limit_of_a_lookup_change()
     {
         var (none, table, topic) = (PipelineWith("", ""), PipelineWith(Table), PipelineWith(Registry));
-        LookupWarnings.Of(table, table, hasEarlierNodes: true).ShouldBeEmpty();
-        LookupWarnings.Of(none, table, hasEarlierNodes: true).First().ShouldStartWith("Nodes of an earlier release");
-        LookupWarnings.Of(none, topic, hasEarlierNodes: false).First().ShouldContain("lookup sites has entries with different sites");
-        LookupWarnings.Of(table, none, hasEarlierNodes: false).First().ShouldContain("count attempts twice");
+        LookupWarnings.Of(table, table).ShouldBeEmpty();
+        LookupWarnings.Of(none, topic).First().ShouldContain("lookup sites has entries with different sites");
+        LookupWarnings.Of(table, none).First().ShouldContain("count attempts twice");
 
-        LookupWarnings.Of(Power(""), Power(""", "station": { "lookup": "sites", "by": "charger" }"""), hasEarlierNodes: false)
+        LookupWarnings.Of(Power(""), Power(""", "station": { "lookup": "sites", "by": "charger" }"""))
             .ShouldHaveSingleItem().ShouldStartWith("The windows of P do not move.");
 
         static PipelineConfiguration Power(string station) => PipelineFiles.Valid($$"""

@@ -234,14 +234,4 @@ public sealed class DeploymentTests : IAsyncLifetime
         (await cluster.RunAsync("modules", "rollback")).Code.ShouldBe(0);
         await cluster.SendAsync("first");
     }
-
-    [Fact]
-    public async Task A_cluster_with_a_node_of_an_earlier_release_refuses_a_deployment()
-    {
-        await cluster.StartAsync();
-        await cluster.StopAsync(await cluster.StartAsync());
-        cluster.Sql($"UPDATE cluster_node SET supported_schema = 14, state = {(int)Actors.Core.Cluster.NodeState.Running} WHERE node = 'node-2'");
-        (await cluster.TryDeployAsync()).Error.ShouldContain("The release on node-2 cannot run deployed code");
-        (await cluster.VersionAsync()).ShouldBe(1);
-    }
 }

@@ -1,0 +1,56 @@
+using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Cluster;
+
+namespace Analytics.Actors.Storage;
+
+/// <summary>
+/// Keeps this release from opening a store that a node before release 0.9 uses. Such a node would ignore formats that this release always writes.
+/// </summary>
+/// <remarks>After a database outage, the heartbeats of all nodes are old. A node therefore counts as stopped only after this process has reached the
+/// database for a while without seeing a heartbeat of it.</remarks>
+internal sealed class EarlierNodes
+{
+    /// <summary>The time for which a silent node is watched before it counts as stopped.</summary>
+    public const long SilenceMs = 15_000;
+
+    /// <summary>A node that has been silent for this long is not watched.</summary>
+    public const long GoneAfterMs = 60 * 60 * 1_000;
+
+    /// <summary>After a longer pause between two checks, the database may have been unreachable.</summary>
+    public const long CheckPauseMaxMs = 5_000;
+
+    private static readonly string IsExpected = $"state IN ({(int)NodeState.Starting}, {(int)NodeState.Running}, {(int)NodeState.Leaving})";
+
+    private long watchedSinceMs, checkedMs;
+
+    /// <summary>Call this under the schema lock and before the migration, which would keep the earlier nodes from starting again.</summary>
+    /// <param name="version">The schema version of the store.</param>
+    /// <exception cref="MigrationBlockedException">An earlier node may be running.</exception>
+    public async ValueTask RequireStoppedAsync(StoreSession session, int version)
+    {
+        if (version < Migrations.ClusterNodes) return;
+        var supportedSchema = version < Migrations.ChangeLog ? "0" : "supported_schema";
+        var isEarlier = $"{supportedSchema} < {Migrations.OldestPeer} AND {IsExpected} AND {session.NowMs} - seen_ms <= {GoneAfterMs}";
+        var nodes = await session.ReadAsync(
+            $"SELECT node, seen_ms, {session.NowMs} FROM cluster_node WHERE {isEarlier} ORDER BY node",
+            row => (Name: row.Text(0), SeenMs: row.Integer(1), NowMs: row.Integer(2))).ConfigureAwait(false);
+        if (nodes.Count == 0) return;
+
+        var running = nodes.Where(node => MayBeRunning(node.SeenMs, node.NowMs)).Select(node => node.Name).ToList();
+        if (running.Count > 0) throw StoreChecks.EarlierNodesRun(session.Location, running);
+
+        // A node that is only paused stops when it reads its row.
+        var declareDown = session.Each($"UPDATE cluster_node SET state = {(int)NodeState.Down} WHERE node = $1");
+        foreach (var node in nodes) declareDown.Add(node.Name);
+    }
+
+    /// <summary>Records a check, and judges a node by its last heartbeat. Both times come from the database's clock.</summary>
+    public bool MayBeRunning(long seenMs, long nowMs)
+    {
+        var wasInterrupted = Math.Abs(nowMs - checkedMs) > CheckPauseMaxMs;
+        if (wasInterrupted) watchedSinceMs = nowMs;
+        checkedMs = nowMs;
+        var watchedSilenceMs = nowMs - Math.Max(seenMs, watchedSinceMs);
+        return watchedSilenceMs < SilenceMs;
+    }
+}
