@@ -15,8 +15,6 @@ internal static class GunIntervals
     /// <summary>An error can be reported this long before or after the status that it explains.</summary>
     public const long ErrorSkewMs = MinuteMs;
 
-    public const int ErrorCodesMax = 20;
-
     public static bool IsDown(this Availability state) => state is Availability.Faulted or Availability.Unavailable or Availability.Offline;
 
     public static bool HasStateOf(this GunInterval interval, GunInterval other) =>
@@ -74,7 +72,7 @@ internal static class GunIntervals
         {
             var error = events[index];
             if (error.Kind != ChargerEventKind.Error || !Concerns(error, gun)) continue;
-            if (codes.Count < ErrorCodesMax && !codes.Contains(error.Code)) codes.Add(error.Code);
+            if (codes.Count < Outage.ErrorCodesMax && !codes.Contains(error.Code)) codes.Add(error.Code);
         }
 
         return codes;
@@ -87,7 +85,7 @@ internal static class GunIntervals
         if (timeline is not [.., var previous] || !previous.HasStateOf(interval)) timeline.Add(interval);
         else if (interval.ErrorCodes.Count > 0)
             previous.ErrorCodes.AddRange(
-                [.. interval.ErrorCodes.Except(previous.ErrorCodes).Take(ErrorCodesMax - previous.ErrorCodes.Count)]);
+                [.. interval.ErrorCodes.Except(previous.ErrorCodes).Take(Outage.ErrorCodesMax - previous.ErrorCodes.Count)]);
     }
 
     /// <summary>Replaces the timeline from the start of the first interval until a time. Null stands for the end of the timeline.</summary>

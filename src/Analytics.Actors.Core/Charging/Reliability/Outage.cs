@@ -10,6 +10,9 @@ namespace Analytics.Actors.Core.Charging.Reliability;
 /// <remarks>The module <c>reliability</c> and gun_states.py repeat this rule. tests/inputs/outages.json keeps them in agreement.</remarks>
 internal sealed class Outage
 {
+    /// <summary>The number of error codes that an outage, or one of its intervals, keeps.</summary>
+    public const int ErrorCodesMax = 20;
+
     private readonly List<(long StartMs, long EndMs, Availability State)> parts = [];
     private readonly List<string> errorCodes = [];
 
@@ -72,7 +75,7 @@ internal sealed class Outage
 
         open.parts.Add((startMs, endMs, interval.State));
         foreach (var code in interval.ErrorCodes)
-            if (open.errorCodes.Count < GunIntervals.ErrorCodesMax && !open.errorCodes.Contains(code)) open.errorCodes.Add(code);
+            if (open.errorCodes.Count < ErrorCodesMax && !open.errorCodes.Contains(code)) open.errorCodes.Add(code);
     }
 }
 
