@@ -15,11 +15,9 @@ namespace Analytics.Actors.Core;
 /// The boundary between the engine and the protocol of its devices. The engine delivers each device's frames to a
 /// <see cref="DeviceWindow"/>, which emits the items of the declared <see cref="ProtocolView"/>s.
 /// </summary>
+/// <remarks>The reader of a pipeline passes the protocol in, and the configuration carries it to the engine.</remarks>
 internal interface IDeviceProtocol
 {
-    /// <summary>The engine's only reference to the charging logic.</summary>
-    public static IDeviceProtocol Instance { get; } = new Charging.OcppProtocol();
-
     /// <summary>The key that declares a view in the pipeline. It is also part of the names of stored windows.</summary>
     public string Key { get; }
 

@@ -1,7 +1,7 @@
 using System.Text;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Tool.Demo.Fleet;
 using Analytics.Actors.Workshop.Bench;
@@ -37,7 +37,7 @@ internal abstract class ResultsOfRecords(string name, double bytesMax) : HotPath
             fetches.Enqueue([new LogRecord(partition, offset, timestampMs, value)]);
         }
 
-        core ??= new CoreDriver(PipelineReader.Read(Encoding.UTF8.GetBytes(Pipeline), Name).Configuration!, fetches.Peek()[0].TimestampMs, new()
+        core ??= new CoreDriver(ChargingPipeline.Read(Encoding.UTF8.GetBytes(Pipeline), Name).Configuration!, fetches.Peek()[0].TimestampMs, new()
         {
             CheckpointIntervalMs = 1_000,
             Called = _ => calls++,

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Text;
 using System.Text.Json;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Integration.Support;
@@ -179,7 +180,7 @@ public class BlockedModuleTests(ITestOutputHelper log)
             }
             """;
 
-        private readonly PipelineConfiguration pipeline = PipelineReader.Read(Encoding.UTF8.GetBytes(Pipeline), "blocked.json").Configuration!;
+        private readonly PipelineConfiguration pipeline = ChargingPipeline.Read(Encoding.UTF8.GetBytes(Pipeline), "blocked.json").Configuration!;
         private readonly EmbeddedBroker broker;
         private readonly TestFolder folder = new();
         private int flowed;

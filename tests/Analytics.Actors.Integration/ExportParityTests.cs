@@ -3,8 +3,8 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting.Loop;
@@ -70,7 +70,7 @@ public class ExportParityTests
 
     private static async Task<(List<JsonNode> Inputs, List<string> Records)> RunNodeAsync(TestFolder folder, string modules, Random random)
     {
-        var reading = PipelineReader.Read(Encoding.UTF8.GetBytes(Pipeline), "pipeline.json");
+        var reading = ChargingPipeline.Read(Encoding.UTF8.GetBytes(Pipeline), "pipeline.json");
         var pipeline = reading.Configuration.ShouldNotBeNull(string.Join('\n', reading.Problems));
         using var broker = TestNode.StartBroker(pipeline);
         using var producer = new SourceProducer(broker.BootstrapServers, TestNode.Partitions);

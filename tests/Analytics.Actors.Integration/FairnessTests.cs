@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Integration.Support;
@@ -78,7 +79,7 @@ public class FairnessTests(ITestOutputHelper log)
     }
 
     private static PipelineConfiguration Pipeline(bool calls) =>
-        PipelineReader.Read(Encoding.UTF8.GetBytes($$"""
+        ChargingPipeline.Read(Encoding.UTF8.GetBytes($$"""
             {
               "topics": {
                 "{{Backlog}}": { "envelope": "list", "start": "earliest", "triggers": {{(calls ? "true" : "false")}} },

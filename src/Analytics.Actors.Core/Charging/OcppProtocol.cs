@@ -19,6 +19,12 @@ internal sealed class OcppProtocol : IDeviceProtocol
 {
     private static readonly FieldLocator Wrapped = new(["frame", "action", "payload"]);
 
+    private OcppProtocol()
+    {
+    }
+
+    public static OcppProtocol Instance { get; } = new();
+
     public string Key => "ocpp";
 
     public IReadOnlyList<string> SettingKeys { get; } = ["idTag", "offlineAfter"];

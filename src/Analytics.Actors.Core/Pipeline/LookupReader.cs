@@ -10,14 +10,15 @@ internal static class LookupReader
     public const string IdField = "id", StationField = "station";
 
     /// <summary>Returns the configuration of each lookup's device window, by the name of the lookup.</summary>
-    public static OrderedDictionary<string, TopicConfiguration> ReadAll(ConfigurationObject section, LocalClock timeZone, IdCase idCase)
+    public static OrderedDictionary<string, TopicConfiguration> ReadAll(
+        ConfigurationObject section, LocalClock timeZone, IdCase idCase, IDeviceProtocol protocol)
     {
         var lookups = new OrderedDictionary<string, TopicConfiguration>(StringComparer.Ordinal);
         foreach (var name in section.Keys)
         {
             var value = section.Find(name)!;
             if (!TopicReader.IsTopicName(name)) value.Reject($"a lookup name must be {TopicReader.TopicNameForm}");
-            if (value.Section() is { } lookup) lookups.Add(name, Read(name, lookup, timeZone, idCase));
+            if (value.Section() is { } lookup) lookups.Add(name, Read(name, lookup, timeZone, idCase, protocol));
         }
 
         return lookups;
@@ -26,7 +27,7 @@ internal static class LookupReader
     /// <summary>Reads <c>{ "lookup": NAME, "by": PATH }</c>.</summary>
     /// <param name="isView">Null for a source, whose declarations may be views or not.</param>
     public static (LookupConfiguration? Lookup, string? By) ReadReference(
-        ConfigurationObject station, IReadOnlyDictionary<string, TopicConfiguration> lookups, bool? isView)
+        ConfigurationObject station, IReadOnlyDictionary<string, TopicConfiguration> lookups, IDeviceProtocol protocol, bool? isView)
     {
         var named = station.Find("lookup");
         var by = station.Find("by");
@@ -34,7 +35,7 @@ internal static class LookupReader
         if (by is null && isView == false) station.ReportMissing("by", "must be the path of the device id in an item");
         station.Close();
         var path = by is null ? null : FieldReader.Path(by);
-        var deviceField = IDeviceProtocol.Instance.DeviceField;
+        var deviceField = protocol.DeviceField;
         if (isView == true && path is not null && path != deviceField) by!.Reject($"must be \"{deviceField}\" for an OCPP view");
         if (named?.Text("the name of a lookup") is not { } name) return (null, path);
         var known = lookups.Count == 0 ? "Declare it in \"lookups\"" : $"The lookups are \"{string.Join("\", \"", lookups.Keys)}\"";
@@ -58,7 +59,7 @@ internal static class LookupReader
         return topic with { Grid = grid with { KeyParts = [by, .. grid.KeyParts] } };
     }
 
-    private static TopicConfiguration Read(string name, ConfigurationObject section, LocalClock timeZone, IdCase idCase)
+    private static TopicConfiguration Read(string name, ConfigurationObject section, LocalClock timeZone, IdCase idCase, IDeviceProtocol protocol)
     {
         var file = section.Find("file");
         var isTable = file is not null || section.Has("entries");
@@ -78,7 +79,7 @@ internal static class LookupReader
         var window = new TopicConfiguration
         {
             Name = lookup.WindowName, Envelope = [new(EnvelopeKind.Object), new(EnvelopeKind.List)], StationPaths = [IdField],
-            IdCase = idCase,
+            Protocol = protocol, IdCase = idCase,
             Lookup = lookup, IsDeviceWindow = true, IsDerived = true, Triggers = false, Start = new StartPosition(StartKind.Earliest),
         };
         window = TopicReader.ReadSource(section, window, timeZone);

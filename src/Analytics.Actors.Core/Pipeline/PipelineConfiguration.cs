@@ -8,6 +8,9 @@ namespace Analytics.Actors.Core.Pipeline;
 /// <summary>The immutable configuration of a pipeline: its topics, its modules and their defaults.</summary>
 internal sealed record PipelineConfiguration
 {
+    /// <summary>The protocol of the devices, which defines the views.</summary>
+    public required IDeviceProtocol Protocol { get; init; }
+
     /// <summary>The original text of the pipeline file.</summary>
     public string Text { get; init; } = "";
 
@@ -355,6 +358,9 @@ internal sealed record StartPosition(StartKind Kind, long TimestampMs = 0, strin
 internal sealed record TopicConfiguration
 {
     public required string Name { get; init; }
+
+    /// <inheritdoc cref="PipelineConfiguration.Protocol"/>
+    public required IDeviceProtocol Protocol { get; init; }
 
     /// <summary>The Kafka topic that the declaration reads. Null if it is the topic of the same name.</summary>
     public string? Source { get; init; }

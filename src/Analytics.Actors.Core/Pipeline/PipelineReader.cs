@@ -23,7 +23,7 @@ internal static class PipelineReader
     /// <summary>Reads a pipeline from its file's content.</summary>
     /// <param name="utf8">The file's content as JSON. Comments and trailing commas are allowed.</param>
     /// <param name="file">The file's name, for messages.</param>
-    public static PipelineReadResult Read(ReadOnlyMemory<byte> utf8, string file)
+    public static PipelineReadResult Read(ReadOnlyMemory<byte> utf8, string file, IDeviceProtocol protocol)
     {
         var problems = new ConfigurationProblems(file);
         using var document = ConfigurationText.Parse(utf8, problems);
@@ -35,13 +35,13 @@ internal static class PipelineReader
             return new PipelineReadResult(null, problems.Errors);
         }
 
-        var configuration = Read(ConfigurationObject.RootOf(document.RootElement, problems), problems);
+        var configuration = Read(ConfigurationObject.RootOf(document.RootElement, problems), protocol, problems);
         return problems.Errors.Count > 0
             ? new PipelineReadResult(null, problems.Errors)
             : new PipelineReadResult(configuration with { Text = Encoding.UTF8.GetString(utf8.Span), Warnings = problems.Warnings }, []);
     }
 
-    internal static PipelineConfiguration Read(ConfigurationObject root, ConfigurationProblems problems)
+    internal static PipelineConfiguration Read(ConfigurationObject root, IDeviceProtocol protocol, ConfigurationProblems problems)
     {
         var timeZone = ReadTimeZone(root) ?? DefaultTimeZone;
         var codeTables = ReadCodeTables(root);
@@ -55,9 +55,10 @@ internal static class PipelineReader
         var outputs = PipelineRules.OutputTopics(modules);
         var idCase = root.Find("stationIdCase")?.Choice(("sensitive", IdCase.Sensitive), ("upper", IdCase.Upper), ("lower", IdCase.Lower))
             ?? IdCase.Sensitive;
-        var lookups = LookupReader.ReadAll(root.Section("lookups"), timeZone, idCase);
-        var declarations = Declarations(root, SharedSources.Read(root.Section(SharedSources.Name), lookups, timeZone, problems));
-        var topics = ReadTopics(declarations, outputs, lookups, timeZone);
+        var lookups = LookupReader.ReadAll(root.Section("lookups"), timeZone, idCase, protocol);
+        var shared = SharedSources.Read(root.Section(SharedSources.Name), lookups, timeZone, protocol, problems);
+        var declarations = Declarations(root, shared, protocol);
+        var topics = ReadTopics(declarations, outputs, lookups, timeZone, protocol);
         var stationTimeZone = ReadStationTimeZone(root, topics);
         // A station 0 that one topic admits can appear in the results of every module.
         var hasZeroId = topics.Values.Any(topic => topic.AllowsZeroId);
@@ -72,12 +73,13 @@ internal static class PipelineReader
         }
 
         var (sources, deviceWindows) = SourceGrouping.Resolve(topics, lookups, declarations, root.Section("lookups"));
-        var fleet = IDeviceProtocol.Instance.ReadFleet(root, topics.Values, timeZone, idCase);
+        var fleet = protocol.ReadFleet(root, topics.Values, timeZone, idCase);
         root.Close();
         if (topics.Count == 0 && problems.Errors.Count == 0) root.ReportMissing("topics", "must declare at least one topic");
         var resolved = PipelineRules.Resolve(modules, outputs, topics, problems);
         return new PipelineConfiguration
         {
+            Protocol = protocol,
             TimeZone = timeZone,
             StationTimeZone = stationTimeZone,
             IdCase = idCase,
@@ -93,7 +95,7 @@ internal static class PipelineReader
 
     /// <summary>Returns the sections of the declarations, with the keys of their sources.</summary>
     private static OrderedDictionary<string, ConfigurationObject> Declarations(
-        ConfigurationObject root, Dictionary<string, JsonElement> shared)
+        ConfigurationObject root, Dictionary<string, JsonElement> shared, IDeviceProtocol protocol)
     {
         var declarations = new OrderedDictionary<string, ConfigurationObject>(StringComparer.Ordinal);
         var read = new HashSet<string>(StringComparer.Ordinal);
@@ -106,7 +108,7 @@ internal static class PipelineReader
             var source = SharedSources.SourceOf(name, value.Element);
             read.Add(source);
             if (value.Kind == JsonValueKind.Object && shared.TryGetValue(source, out var keys))
-                declarations[name].AddDefaults(SharedSources.Merge(value.Element, keys));
+                declarations[name].AddDefaults(SharedSources.Merge(value.Element, keys, protocol));
         }
 
         foreach (var unread in shared.Keys.Except(read))
@@ -117,12 +119,12 @@ internal static class PipelineReader
 
     private static OrderedDictionary<string, TopicConfiguration> ReadTopics(
         OrderedDictionary<string, ConfigurationObject> declarations, IReadOnlyDictionary<string, string> outputs,
-        IReadOnlyDictionary<string, TopicConfiguration> lookups, LocalClock timeZone)
+        IReadOnlyDictionary<string, TopicConfiguration> lookups, LocalClock timeZone, IDeviceProtocol protocol)
     {
         var topics = new OrderedDictionary<string, TopicConfiguration>(StringComparer.Ordinal);
         foreach (var (name, section) in declarations)
-            topics.Add(name, TopicReader.Read(name, section, outputs.GetValueOrDefault(name), lookups, timeZone));
-        foreach (var (topic, module) in outputs) topics.TryAdd(topic, TopicReader.Output(topic, module));
+            topics.Add(name, TopicReader.Read(name, section, outputs.GetValueOrDefault(name), lookups, timeZone, protocol));
+        foreach (var (topic, module) in outputs) topics.TryAdd(topic, TopicReader.Output(topic, module, protocol));
         return topics;
     }
 

@@ -12,14 +12,14 @@ internal static class SharedSources
     /// <summary>Validates the entries, so that a problem is reported once and at its place. Returns the valid entries.</summary>
     public static Dictionary<string, JsonElement> Read(
         ConfigurationObject section, IReadOnlyDictionary<string, TopicConfiguration> lookups, LocalClock timeZone,
-        ConfigurationProblems problems)
+        IDeviceProtocol protocol, ConfigurationProblems problems)
     {
         var sources = new Dictionary<string, JsonElement>(StringComparer.Ordinal);
         foreach (var (name, value) in section.Fields())
         {
             var problemCount = problems.Errors.Count;
             if (value.Section() is not { } source) continue;
-            TopicReader.ValidateShared(source, lookups, timeZone);
+            TopicReader.ValidateShared(source, lookups, timeZone, protocol);
             if (problems.Errors.Count == problemCount) sources.Add(name, value.Element);
         }
 
@@ -29,20 +29,19 @@ internal static class SharedSources
     /// <summary>
     /// Returns a declaration of a pipeline file, including the keys of its source. Undefined if the file does not have it.
     /// </summary>
-    public static JsonElement Declaration(JsonElement file, string name)
+    public static JsonElement Declaration(JsonElement file, string name, IDeviceProtocol protocol)
     {
         var own = Field(Field(file, "topics"), name);
-        return Merge(own, Field(Field(file, Name), SourceOf(name, own)));
+        return Merge(own, Field(Field(file, Name), SourceOf(name, own)), protocol);
     }
 
     public static string SourceOf(string name, JsonElement declaration) =>
         Field(declaration, "source") is { ValueKind: JsonValueKind.String } source ? source.GetString()! : name;
 
     /// <summary>Returns the declaration with those keys of its source that apply to it.</summary>
-    public static JsonElement Merge(JsonElement declaration, JsonElement source)
+    public static JsonElement Merge(JsonElement declaration, JsonElement source, IDeviceProtocol protocol)
     {
         if (declaration.ValueKind != JsonValueKind.Object || source.ValueKind != JsonValueKind.Object) return declaration;
-        var protocol = IDeviceProtocol.Instance;
         // A transform and a format are alternatives, so either of them replaces both keys of the source.
         var hasOwnReading = Has("transform")
             || (Has("format") && Field(declaration, "format").ToString() != Field(source, "format").ToString());

@@ -23,11 +23,12 @@ internal static class SourceGrouping
                 : declarations.GetValueOrDefault(topic.Name) ?? ConfigurationObject.Of(default, "", new ConfigurationProblems("")));
             Validate(group.Key, members, sections, topics.GetValueOrDefault(group.Key));
 
-            var protocols = members.Where(topic => topic.View is not null)
+            var protocol = members[0].Protocol;
+            var deviceWindows = members.Where(topic => topic.View is not null)
                 .GroupBy(topic => (topic.Transform, topic.Entries?.Rule, Wrappings.Write(topic.Unwrap)))
                 .Select((views, index) =>
-                    Protocol($"{group.Key}#{IDeviceProtocol.Instance.Key}{(index == 0 ? "" : index + 1)}", [.. views])).ToList();
-            foreach (var protocol in protocols) windows.Add(protocol.Name, protocol);
+                    DeviceWindowOf($"{group.Key}#{protocol.Key}{(index == 0 ? "" : index + 1)}", [.. views])).ToList();
+            foreach (var window in deviceWindows) windows.Add(window.Name, window);
             var settings = members[0] with
             {
                 Name = group.Key,
@@ -45,9 +46,8 @@ internal static class SourceGrouping
                     section.Find("warm")?.Warn($"has no effect, because another reader of \"{group.Key}\" starts at \"earliest\"");
             }
 
-            IDeviceProtocol.Instance.ValidateViews(
-                [.. members.Zip(sections).Where(member => member.First.View is not null)], settings.Keyed);
-            sources.Add(group.Key, new SourceConfiguration(settings, [.. members.Where(topic => topic.View is null), .. protocols]));
+            protocol.ValidateViews([.. members.Zip(sections).Where(member => member.First.View is not null)], settings.Keyed);
+            sources.Add(group.Key, new SourceConfiguration(settings, [.. members.Where(topic => topic.View is null), .. deviceWindows]));
 
             // A source has one position, so a key that one reader sets applies to all readers.
             T Shared<T>(string key, Func<TopicConfiguration, T> valueOf)
@@ -70,7 +70,7 @@ internal static class SourceGrouping
         {
             if (topic.OutputOf is not null)
             {
-                foreach (var key in (string[])["source", "transform", IDeviceProtocol.Instance.Key])
+                foreach (var key in (string[])["source", "transform", topic.Protocol.Key])
                     section.Forbid(key, true, "does not apply to the output topic of a module");
                 section.Forbid("station", topic.Lookup is not null, "cannot use a lookup in the output topic of a module");
             }
@@ -88,11 +88,11 @@ internal static class SourceGrouping
         }
     }
 
-    private static TopicConfiguration Protocol(string name, List<TopicConfiguration> views) => new()
+    private static TopicConfiguration DeviceWindowOf(string name, List<TopicConfiguration> views) => new()
     {
         Name = name, Source = views[0].SourceName, Transform = views[0].Transform, Unwrap = views[0].Unwrap, IdCase = views[0].IdCase,
-        Entries = views[0].Entries,
-        Envelope = [new(EnvelopeKind.Object), new(EnvelopeKind.List)], StationPaths = [IDeviceProtocol.Instance.DeviceField],
+        Protocol = views[0].Protocol, Entries = views[0].Entries,
+        Envelope = [new(EnvelopeKind.Object), new(EnvelopeKind.List)], StationPaths = [views[0].Protocol.DeviceField],
         TimeZone = views.Select(view => view.TimeZone).FirstOrDefault(zone => zone is not null),
         LatenessMs = views.Max(view => view.LatenessMs),
         Views = views, IsDeviceWindow = true, IsDerived = true, Triggers = false, AllowsZeroId = views.Exists(view => view.AllowsZeroId),

@@ -22,9 +22,10 @@ internal static class TopicReader
     public static bool IsPath(string path) => path.Split('.').All(segment => segment.Trim().Length > 0);
 
     /// <summary>Returns the default configuration of a module's output topic, whose records are batch uploads or single results.</summary>
-    public static TopicConfiguration Output(string name, string module) => new()
+    public static TopicConfiguration Output(string name, string module, IDeviceProtocol protocol) => new()
     {
         Name = name,
+        Protocol = protocol,
         Envelope = [new(EnvelopeKind.Member, "stations"), new(EnvelopeKind.Member, "results"), new(EnvelopeKind.Output)],
         StationPaths = ["station_id", "stationId"],
         Mode = UpdateMode.Append,
@@ -35,19 +36,19 @@ internal static class TopicReader
 
     public static TopicConfiguration Read(
         string name, ConfigurationObject section, string? outputOf, IReadOnlyDictionary<string, TopicConfiguration> lookups,
-        LocalClock pipelineTimeZone)
+        LocalClock pipelineTimeZone, IDeviceProtocol protocol)
     {
-        var view = IDeviceProtocol.Instance.ReadView(section);
-        var entries = IDeviceProtocol.Instance.ReadFormat(section);
-        section.Forbid("format", !section.Has(IDeviceProtocol.Instance.Key), "applies only to an OCPP view");
+        var view = protocol.ReadView(section);
+        var entries = protocol.ReadFormat(section);
+        section.Forbid("format", !section.Has(protocol.Key), "applies only to an OCPP view");
         var defaults = outputOf is null
-            ? new TopicConfiguration { Name = name, Envelope = [new(EnvelopeKind.Object)], StationPaths = ["stationId", "station_id"] }
-            : Output(name, outputOf);
+            ? new TopicConfiguration { Name = name, Protocol = protocol, Envelope = [new(EnvelopeKind.Object)], StationPaths = ["stationId", "station_id"] }
+            : Output(name, outputOf, protocol);
         var scope = section.Find("scope")?.Choice(("station", TopicScope.Station), ("global", TopicScope.Global)) ?? defaults.Scope;
         var isKeyed = ReadKeyed(section, scope, outputOf);
         var station = section.Find("station");
         var (lookup, by) = station?.Kind == JsonValueKind.Object
-            ? LookupReader.ReadReference(station.Section()!, lookups, view is not null)
+            ? LookupReader.ReadReference(station.Section()!, lookups, protocol, view is not null)
             : default;
         var stationPaths = by is not null ? [by] : station is { Kind: not JsonValueKind.Object }
             ? ReadPaths(station) : defaults.StationPaths;
@@ -150,18 +151,18 @@ internal static class TopicReader
 
     /// <summary>Validates an entry of the section <c>sources</c>.</summary>
     public static void ValidateShared(
-        ConfigurationObject section, IReadOnlyDictionary<string, TopicConfiguration> lookups, LocalClock pipelineTimeZone)
+        ConfigurationObject section, IReadOnlyDictionary<string, TopicConfiguration> lookups, LocalClock pipelineTimeZone, IDeviceProtocol protocol)
     {
-        IDeviceProtocol.Instance.ReadFormat(section);
+        protocol.ReadFormat(section);
         ReadKeyed(section, TopicScope.Station, null);
         section.Find("maxAhead")?.Duration();
         if (section.Find("station") is { } station)
         {
-            if (station.Kind == JsonValueKind.Object) LookupReader.ReadReference(station.Section()!, lookups, isView: null);
+            if (station.Kind == JsonValueKind.Object) LookupReader.ReadReference(station.Section()!, lookups, protocol, isView: null);
             else ReadPaths(station);
         }
 
-        var defaults = new TopicConfiguration { Name = "", Envelope = [], StationPaths = [] };
+        var defaults = new TopicConfiguration { Name = "", Protocol = protocol, Envelope = [], StationPaths = [] };
         ReadDecoding(section, defaults, PipelineReader.ReadTimeZone(section) ?? pipelineTimeZone);
         section.Close();
     }

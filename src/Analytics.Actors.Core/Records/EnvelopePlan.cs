@@ -55,7 +55,7 @@ internal sealed class EnvelopePlan
         StationNames = topic.StationPaths.Where(path => !path.Contains('.')).Select(Encoding.UTF8.GetBytes).ToArray();
         NestedStations = StationNames.Length == topic.StationPaths.Count ? null : new FieldLocator(topic.StationPaths);
         StationPaths = topic.StationPaths;
-        var subject = topic.Lookup is not null ? "device" : topic.Views.Count > 0 ? IDeviceProtocol.Instance.DeviceField : "station";
+        var subject = topic.Lookup is not null ? "device" : topic.Views.Count > 0 ? topic.Protocol.DeviceField : "station";
         NoId = new Rejection("no-id",
             $"No {subject} id was found in the item, the enclosing record or the record key (expected field: {string.Join(", ", StationPaths)}).");
         NullId = new Rejection(

@@ -48,7 +48,7 @@ internal sealed record ConfigurationPlan(
                     + "dead letters (unknown-topic). If you declare the topic again, consumption resumes where it stopped", before.OutputOf is null));
             else
             {
-                var written = new SectionDiff(SharedSources.Declaration(old, name), SharedSources.Declaration(given, name));
+                var written = new SectionDiff(SharedSources.Declaration(old, name, from.Protocol), SharedSources.Declaration(given, name, to.Protocol));
                 CompareTopics(before, after, written, changes, refused);
                 if (after.OutputOf is not null && DescribeSource(before, from) != DescribeSource(after, to))
                     changes.Add(new($"topic {name}", "delivery of results to modules", DescribeSource(after, to)));
@@ -140,7 +140,7 @@ internal sealed record ConfigurationPlan(
         if ((before.SourceName, before.Transform, before.Entries?.Rule, before.View?.Name, before.Lookup?.Name)
             != (after.SourceName, after.Transform, after.Entries?.Rule, after.View?.Name, after.Lookup?.Name))
         {
-            var protocol = IDeviceProtocol.Instance;
+            var protocol = after.Protocol;
             var moves = DescribeLookupChange(before, after);
             changes.Add(new(what, written.Of(["source", "transform", .. protocol.FormatKeys, protocol.Key, "station"]),
                 "takes effect at a specific offset in each partition" + moves, moves.Length > 0 && before.Lookup is not null));
@@ -150,7 +150,7 @@ internal sealed record ConfigurationPlan(
             != (after.IdField, after.LatenessMs, after.IncludesOpenPeriod, after.TriggersOnPeriod, after.ClosesByClock)
             || !Equals(before.View?.Settings, after.View?.Settings))
         {
-            var viewKeys = IDeviceProtocol.Instance.SettingKeys;
+            var viewKeys = after.Protocol.SettingKeys;
             changes.Add(new(what, written.Of(["id", "lateness", "openPeriod", "triggers", .. viewKeys]), "applies to new records"));
         }
 

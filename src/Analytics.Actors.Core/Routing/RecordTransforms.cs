@@ -24,7 +24,7 @@ internal sealed class RecordTransforms(IReadOnlyList<TopicConfiguration> readers
     private const int SmallValueBytes = (int)(MemoryBudget.StepBytes / BufferFactor);
 
     private readonly Transform?[] transforms =
-        [.. readers.Select(reader => reader.Transform is { } text ? new Transform(IDeviceProtocol.Instance.CurrentTransformOf(text), memory) : null)];
+        [.. readers.Select(reader => reader.Transform is { } text ? new Transform(reader.Protocol.CurrentTransformOf(text), memory) : null)];
     private readonly int unwrappedBytesMax = Math.Min(recordBytesMax, Transform.ExpandedBytesMax);
 
     // The document of the last value that was parsed. Most readers of a source unwrap the same value.

@@ -26,7 +26,7 @@ internal static class RoutingRules
             // The order of a source's readers determines the indexes of their items.
             var derived = !pipeline.Sources.TryGetValue(topic.SourceName, out var source) ? ""
                 : $"; source {topic.SourceName} of {string.Join(", ", source.Readers.Select(reader => reader.Name))}; transform {topic.Transform}; "
-                    + $"{IDeviceProtocol.Instance.Key} {topic.View?.Name}; lookup {topic.Lookup?.Name}; "
+                    + $"{topic.Protocol.Key} {topic.View?.Name}; lookup {topic.Lookup?.Name}; "
                     + $"keyed {source.Topic.Keyed}; registry {source.Topic.Registry}"
                     + (topic.Entries is null ? "" : $"; format {topic.Entries.Rule}");
             rules.Add(new($"topic {topic.Name}",

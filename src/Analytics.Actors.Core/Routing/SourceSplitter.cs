@@ -114,16 +114,16 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
         else SplitValue(ofResults[index], record, content);
     }
 
-    private void ReadEntry(TopicConfiguration protocol, EntryFormat format, in LogRecord record, ReadOnlyMemory<byte> value)
+    private void ReadEntry(TopicConfiguration deviceWindow, EntryFormat format, in LogRecord record, ReadOnlyMemory<byte> value)
     {
         List<(ReadOnlyMemory<byte> Device, ReadOnlyMemory<byte> Frame)> frames = [];
         Rejection? reason = format.Read(value, record.Key ?? default, frames) is var (code, detail) ? new Rejection(code, detail) : null;
         // A replay repeats the whole record, so either all of its frames count or none.
-        if (frames.FindIndex(found => RecordKey.Station(protocol, found.Device) is null) is >= 0 and var invalid)
+        if (frames.FindIndex(found => RecordKey.Station(deviceWindow, found.Device) is null) is >= 0 and var invalid)
             reason ??= NoDevice(frames[invalid].Device, $"{JsonText.Display(frames[invalid].Device.Span)} is not a valid id.");
-        if (reason is not null) RejectRecord(protocol, record, reason.Value);
-        else if (frames.Count == 0) Reject(protocol, new RejectedItem(0, new Rejection("", ""), default, RejectedForm.Filtered));
-        else foreach (var (device, frame) in frames) Add(protocol, RecordKey.Station(protocol, device)!.Value, frame);
+        if (reason is not null) RejectRecord(deviceWindow, record, reason.Value);
+        else if (frames.Count == 0) Reject(deviceWindow, new RejectedItem(0, new Rejection("", ""), default, RejectedForm.Filtered));
+        else foreach (var (device, frame) in frames) Add(deviceWindow, RecordKey.Station(deviceWindow, device)!.Value, frame);
     }
 
     private static Rejection NoDevice(ReadOnlyMemory<byte> id, string detail) =>
@@ -214,23 +214,23 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
         else Reject(lookup, new RejectedItem(0, new Rejection("invalid-id", $"{LookupReader.StationField}: {problem}"), item));
     }
 
-    private void ReadFrame(TopicConfiguration protocol, in LogRecord record, ReadOnlyMemory<byte> frame)
+    private void ReadFrame(TopicConfiguration deviceWindow, in LogRecord record, ReadOnlyMemory<byte> frame)
     {
-        if (RecordKey.Station(protocol, record.Key ?? default) is { } id)
+        if (RecordKey.Station(deviceWindow, record.Key ?? default) is { } id)
         {
-            Add(protocol, id, MarkedFrame.Unquote(frame));
+            Add(deviceWindow, id, MarkedFrame.Unquote(frame));
             return;
         }
 
-        var device = IDeviceProtocol.Instance.DeviceField;
-        RejectRecord(protocol, record, NoDevice(record.Key ?? default, $"The record key does not name the {device}. "
+        var device = deviceWindow.Protocol.DeviceField;
+        RejectRecord(deviceWindow, record, NoDevice(record.Key ?? default, $"The record key does not name the {device}. "
             + $"Key the topic by {device}, or add a \"transform\" that returns {{{device}: ..., frame: ...}}."));
     }
 
-    private void AddWrapped(TopicConfiguration protocol, ReadOnlyMemory<byte> device, ReadOnlyMemory<byte> item)
+    private void AddWrapped(TopicConfiguration deviceWindow, ReadOnlyMemory<byte> device, ReadOnlyMemory<byte> item)
     {
-        if (IDeviceProtocol.Instance.ReadWrapped(item, out var frame) is not { } reason) Add(protocol, device, frame);
-        else Reject(protocol, new RejectedItem(0, reason, item) { Station = device });
+        if (deviceWindow.Protocol.ReadWrapped(item, out var frame) is not { } reason) Add(deviceWindow, device, frame);
+        else Reject(deviceWindow, new RejectedItem(0, reason, item) { Station = device });
     }
 
     private void Remove(TopicConfiguration reader, in LogRecord record)

@@ -85,7 +85,7 @@ internal sealed class Shard
         Refusals = new RefusedOutputs(Outputs, Batches);
         backlog = new ShardBacklog(settings, Outputs, Calls, Handlers, Batches, cursors);
         observers = [.. settings.Pipeline.DeviceWindows.Values
-            .Select(window => IDeviceProtocol.Instance.CreateSourceObserver(window, settings, Outputs)).OfType<ISourceObserver>()];
+            .Select(window => window.Protocol.CreateSourceObserver(window, settings, Outputs)).OfType<ISourceObserver>()];
         Progress = new ShardProgress(settings, Id, Outputs.Clocks, cursors, observers, nowMs);
         idleClocks = new IdleClocks(settings, Progress, Outputs.Clocks, cursors, backlog, observers);
 

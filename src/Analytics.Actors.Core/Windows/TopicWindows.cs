@@ -17,7 +17,7 @@ internal static class TopicWindows
     internal static TopicWindow Create(WindowContext context) => context.Topic switch
     {
         { Span: not null } => new SpanWindow(context),
-        { View: not null, IsSpanContent: false } when IDeviceProtocol.Instance.CreateViewWindow(context) is { } window => window,
+        { View: not null, IsSpanContent: false } when context.Topic.Protocol.CreateViewWindow(context) is { } window => window,
         { Grid.IsSampled: true } => new SampleWindow(context),
         { Shape: ShapeKind.Grid } => new GridWindow(context),
         { Mode: UpdateMode.Second } => new SecondsWindow(context),

@@ -1,4 +1,5 @@
 using System.Text;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration.PipelineTables;
@@ -78,7 +79,7 @@ internal static class ConfigurationFile
         var problems = new List<ConfigurationProblem>();
         var notes = new ConfigurationProblems(file);
         if (EmbedFiles(text, file, problems, notes) is not { } complete) return new PipelineReadResult(null, problems);
-        var result = PipelineReader.Read(Encoding.UTF8.GetBytes(complete), file);
+        var result = ChargingPipeline.Read(Encoding.UTF8.GetBytes(complete), file);
         return result.Configuration is { } pipeline && notes.Warnings.Count > 0
             ? new PipelineReadResult(pipeline with { Warnings = [.. pipeline.Warnings, .. notes.Warnings] }, [])
             : result;

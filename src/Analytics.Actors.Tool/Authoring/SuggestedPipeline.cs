@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Times;
@@ -75,7 +76,7 @@ internal sealed class SuggestedPipeline
     {
         var parsed = SectionDiff.Parse(text);
         var declared = TopicNames.ToDictionary(
-            name => name, name => JsonSerializer.SerializeToNode(SharedSources.Declaration(parsed, name)));
+            name => name, name => JsonSerializer.SerializeToNode(SharedSources.Declaration(parsed, name, OcppProtocol.Instance)));
         var existing = ConfigurationFile.ReadPipeline(text, file).Configuration;
         var readers = existing is null ? [] : suggested.ViewsThatRead(existing, topic);
         var existingNames = Parse($"{{\n{suggested.Text}\n}}")!.ToDictionary(added => added.Key, string? (added) =>
@@ -110,7 +111,7 @@ internal sealed class SuggestedPipeline
     {
         var parsed = SectionDiff.Parse(text);
         return (root[SharedSources.Name] as JsonObject)?[topic] is not null
-            || TopicNames.Any(name => SharedSources.SourceOf(name, SharedSources.Declaration(parsed, name)) == topic);
+            || TopicNames.Any(name => SharedSources.SourceOf(name, SharedSources.Declaration(parsed, name, OcppProtocol.Instance)) == topic);
     }
 
     // Modules that the user has chosen get no others beside them.

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 
@@ -45,7 +46,7 @@ internal sealed class DemoTopics(PipelineConfiguration pipeline, string group, i
             module["output"] = prefix + pipeline.Modules[name].OutputTopic;
         }
 
-        var reading = PipelineReader.Read(JsonSerializer.SerializeToUtf8Bytes(root), "the demo's pipeline");
+        var reading = ChargingPipeline.Read(JsonSerializer.SerializeToUtf8Bytes(root), "the demo's pipeline");
         return reading.Configuration ?? throw new BadArgumentsException(
             $"The demo cannot add its prefix to the topics of this pipeline. Omit --bootstrap. {string.Join("; ", reading.Problems)}");
 

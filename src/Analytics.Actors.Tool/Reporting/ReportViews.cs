@@ -58,7 +58,7 @@ internal sealed record ReportViews(string Topic, IReadOnlyList<JsonObject> Decla
         }
 
         var file = SectionDiff.Parse(pipeline.Text);
-        List<JsonObject> declared = [.. chosen.Views.Select(view => JsonObject.Create(SharedSources.Declaration(file, view.Name))!)];
+        List<JsonObject> declared = [.. chosen.Views.Select(view => JsonObject.Create(SharedSources.Declaration(file, view.Name, view.Protocol))!)];
         // One view may name a format whose transform another view spells out.
         if (declared.Exists(keys => keys.ContainsKey("transform"))) declared.ForEach(keys => keys.Remove(OcppFormats.Key));
         var evidence = $"The messages of {chosen.SourceName} are read as the pipeline's view {chosen.Views[0].Name} declares.";
@@ -114,7 +114,7 @@ internal sealed record ReportViews(string Topic, IReadOnlyList<JsonObject> Decla
             ["timeZone"] = zone.Text, ["stationIdCase"] = JsonNamingPolicy.CamelCase.ConvertName(IdCase.ToString()), ["topics"] = topics,
             ["lookups"] = lookups ?? [], ["modules"] = new JsonObject(),
         };
-        var reading = PipelineReader.Read(Encoding.UTF8.GetBytes(root.ToJsonString()), "the views of the report");
+        var reading = ChargingPipeline.Read(Encoding.UTF8.GetBytes(root.ToJsonString()), "the views of the report");
         return reading.Configuration ?? throw new BadArgumentsException(string.Join('\n', reading.Problems));
     }
 

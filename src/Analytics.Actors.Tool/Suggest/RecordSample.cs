@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
@@ -24,7 +25,7 @@ internal sealed class RecordSample
 
     /// <summary>A topic with only default settings.</summary>
     public static readonly TopicConfiguration DefaultTopic =
-        PipelineReader.Read("""{ "topics": { "T": {} }, "modules": {} }"""u8.ToArray(), "").Configuration!.Topics["T"];
+        ChargingPipeline.Read("""{ "topics": { "T": {} }, "modules": {} }"""u8.ToArray(), "").Configuration!.Topics["T"];
 
     private readonly List<JsonElement> values = [];
 

@@ -167,7 +167,7 @@ internal sealed record SuggestedTopic(
             {{declarations}} },
               "modules": {{modules.Inline()}} }
             """;
-        var reading = PipelineReader.Read(Encoding.UTF8.GetBytes(text), "the suggested topic");
+        var reading = ChargingPipeline.Read(Encoding.UTF8.GetBytes(text), "the suggested topic");
         return reading.Configuration is { } pipeline
             ? pipeline with { TimeZone = clock }
             : throw new BadArgumentsException(

@@ -1,5 +1,6 @@
 using System.Text;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Kafka;
@@ -124,7 +125,7 @@ public sealed class PastRecordLookupTests(SharedKafka kafka)
     private Task AppliedAsync(TestNode node, long count) =>
         Wait.UntilAsync(async () => (await node.AppliedAsync()).GetValueOrDefault(topic) == count, Limit, () => $"{count} records are applied");
 
-    private PipelineConfiguration Pipeline(string options) => PipelineReader.Read(Encoding.UTF8.GetBytes($$"""
+    private PipelineConfiguration Pipeline(string options) => ChargingPipeline.Read(Encoding.UTF8.GetBytes($$"""
         { "topics": { "{{topic}}": { {{options}} } }, "modules": { "m": { "topics": ["{{topic}}"], "output": "{{topic}}-output" } } }
         """), "pipeline.json").Configuration!;
 

@@ -1,4 +1,5 @@
 using System.Text;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Kafka;
@@ -18,7 +19,7 @@ public sealed class RecomputeOnKafkaTests(SharedKafka kafka)
     private const long HourMs = 3_600_000;
     private const string Source = "recompute-source", Output = "recompute-output";
 
-    private static readonly PipelineConfiguration Pipeline = PipelineReader.Read(Encoding.UTF8.GetBytes($$"""
+    private static readonly PipelineConfiguration Pipeline = ChargingPipeline.Read(Encoding.UTF8.GetBytes($$"""
         { "topics": { "{{Source}}": { "window": 9, "ttl": "5h" } }, "modules": { "m": { "topics": ["{{Source}}"], "output": "{{Output}}" } } }
         """), "pipeline.json").Configuration!;
 

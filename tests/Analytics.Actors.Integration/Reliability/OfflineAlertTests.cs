@@ -1,4 +1,5 @@
 using System.Text;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Kafka.Embedded;
 using Analytics.Actors.Node.Configuration;
@@ -29,7 +30,7 @@ public class OfflineAlertTests(ITestOutputHelper output)
     private async Task<TimeSpan> DisconnectAndReconnectAsync(bool isPassivated)
     {
         using var folder = new TestFolder();
-        var pipeline = Core.Pipeline.PipelineReader.Read(Encoding.UTF8.GetBytes(Alerts.Pipeline), "pipeline.json").Configuration.ShouldNotBeNull();
+        var pipeline = ChargingPipeline.Read(Encoding.UTF8.GetBytes(Alerts.Pipeline), "pipeline.json").Configuration.ShouldNotBeNull();
         string[] topics = [Cluster.Feed, Alerts.Topic, $"{TestNode.Group}.dead-letters", $"{TestNode.Group}.replays"];
         using var broker = EmbeddedBroker.Start(1, topics.ToDictionary(topic => topic, _ => TestNode.Partitions));
         await using var uploads = await TopicReader.StartAsync(broker.BootstrapServers, [KeyValuePair.Create(Alerts.Topic, TestNode.Partitions)]);

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text;
 using System.Text.Json;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Kafka.Embedded;
 using Analytics.Actors.Node.Configuration;
@@ -24,7 +25,7 @@ internal sealed class PythonRun : IAsyncDisposable
         }
         """;
 
-    private readonly PipelineConfiguration pipeline = PipelineReader.Read(Encoding.UTF8.GetBytes(Pipeline), "python.json").Configuration!;
+    private readonly PipelineConfiguration pipeline = ChargingPipeline.Read(Encoding.UTF8.GetBytes(Pipeline), "python.json").Configuration!;
     private readonly EmbeddedBroker broker;
     private readonly TestFolder folder = new();
     private int flowed;

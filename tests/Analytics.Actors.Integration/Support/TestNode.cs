@@ -1,4 +1,5 @@
 using System.Text;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
@@ -41,7 +42,7 @@ internal sealed class TestNode : IAsyncDisposable
             if (module!["code"] is not null) module["enabled"] = false;
         // The node then uses the timeouts for tests.
         pipeline.Module("load_prediction").Remove("callTimeout");
-        var reading = PipelineReader.Read(Encoding.UTF8.GetBytes(pipeline.ToJsonString()), "pipeline.json");
+        var reading = ChargingPipeline.Read(Encoding.UTF8.GetBytes(pipeline.ToJsonString()), "pipeline.json");
         return reading.Configuration ?? throw new InvalidOperationException(string.Join('\n', reading.Problems));
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Binary;
@@ -65,7 +66,7 @@ internal sealed class BacklogWorkload(World world, SimulatedLog log, Scenario sc
         var text = Text.Replace("SOURCE", """ "envelope": "object", "start": "earliest" """, StringComparison.Ordinal)
             .Replace("KEYED", isKeyed ? "true" : "false", StringComparison.Ordinal)
             .Replace("MODULE", """ "retries": 10, "callTimeout": "5min" """, StringComparison.Ordinal);
-        var read = PipelineReader.Read(Encoding.UTF8.GetBytes(text), "simulation");
+        var read = ChargingPipeline.Read(Encoding.UTF8.GetBytes(text), "simulation");
         return read.Configuration ?? throw new InvalidOperationException(string.Join("\n", read.Problems));
     });
 

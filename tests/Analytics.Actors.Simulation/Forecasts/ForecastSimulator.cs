@@ -1,5 +1,6 @@
 using System.Text;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
@@ -16,7 +17,7 @@ internal static class ForecastSimulator
     private const int Partitions = 2;
 
     private static readonly PipelineConfiguration Pipeline =
-        PipelineReader.Read(Encoding.UTF8.GetBytes(ForecastWorkload.Pipeline), "simulation").Configuration!;
+        ChargingPipeline.Read(Encoding.UTF8.GetBytes(ForecastWorkload.Pipeline), "simulation").Configuration!;
 
     public static SimulationResult Run(int seed, PlantedBug bug, int? nodes, bool keepsHistory)
     {

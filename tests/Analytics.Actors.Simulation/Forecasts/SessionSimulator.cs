@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
@@ -73,7 +74,7 @@ internal static class SessionSimulator
         });
     }
 
-    private static PipelineConfiguration PipelineOf(string text) => PipelineReader.Read(Encoding.UTF8.GetBytes(text), "simulation").Configuration!;
+    private static PipelineConfiguration PipelineOf(string text) => ChargingPipeline.Read(Encoding.UTF8.GetBytes(text), "simulation").Configuration!;
 
     private static List<Session> Plan(Cluster cluster, int number)
     {

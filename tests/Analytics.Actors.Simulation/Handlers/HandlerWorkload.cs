@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Pipeline;
 
 namespace Analytics.Actors.Simulation;
@@ -51,5 +52,5 @@ internal static class HandlerWorkload
         }
     }
 
-    private static PipelineConfiguration Read(string text) => PipelineReader.Read(Encoding.UTF8.GetBytes(text), "simulation").Configuration!;
+    private static PipelineConfiguration Read(string text) => ChargingPipeline.Read(Encoding.UTF8.GetBytes(text), "simulation").Configuration!;
 }

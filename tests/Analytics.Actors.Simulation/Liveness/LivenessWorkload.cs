@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Binary;
 
@@ -62,7 +63,7 @@ internal sealed class LivenessWorkload(World world, SimulatedLog log, int partit
         var text = Text.Replace("KEYED", isKeyed ? "true" : "false", StringComparison.Ordinal)
             .Replace("ORDER", isKeyed ? "arrival" : "timestamp", StringComparison.Ordinal)
             .Replace("MODULE,", """ "retries": 10, "callTimeout": "5min", """, StringComparison.Ordinal);
-        var read = PipelineReader.Read(Encoding.UTF8.GetBytes(text), "simulation");
+        var read = ChargingPipeline.Read(Encoding.UTF8.GetBytes(text), "simulation");
         return read.Configuration ?? throw new InvalidOperationException(string.Join("\n", read.Problems));
     });
 

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Binary;
@@ -98,7 +99,7 @@ internal sealed class ModelWorkload : IPooledModules
         return world.Between(mostMs - (mostMs / 3), mostMs);
     }
 
-    private PipelineConfiguration Read(string coalesce) => PipelineReader.Read(Encoding.UTF8.GetBytes($$"""
+    private PipelineConfiguration Read(string coalesce) => ChargingPipeline.Read(Encoding.UTF8.GetBytes($$"""
         {
           "timeZone": "Z",
           "topics": {

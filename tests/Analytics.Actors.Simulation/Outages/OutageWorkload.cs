@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Binary;
@@ -139,7 +140,7 @@ internal sealed class OutageWorkload
         var common = $$"""
             "coalesce": "every", "retries": {{retries}}, "retryDelay": "{{retryDelayMs}}ms", "callTimeout": "{{CallTimeoutMs}}ms", "maxPause": "{{maxPause}}"
             """;
-        return PipelineReader.Read(Encoding.UTF8.GetBytes($$"""
+        return ChargingPipeline.Read(Encoding.UTF8.GetBytes($$"""
             {
               "timeZone": "Z",
               "topics": { "METERS": { "start": "earliest", "envelope": "list", "window": 1, "fields": ["seq"] } },

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
@@ -43,7 +44,7 @@ internal static class ReliabilitySimulator
                 "{{MovingViews.States}}": { "source": "frames", {{limit}} "ocpp": "availability" {{station}} },
                 "{{MovingViews.Attempts}}": { "source": "frames", "ocpp": "attempts" {{station}} } },
               "modules": { "alerts": { "topics": ["STATES"], "retries": 10, "callTimeout": "5min" } } }
-            """, text => PipelineReader.Read(Encoding.UTF8.GetBytes(text), "simulation").Configuration!);
+            """, text => ChargingPipeline.Read(Encoding.UTF8.GetBytes(text), "simulation").Configuration!);
     }
 
     public static SimulationResult Run(int seed, PlantedBug bug, int? nodes, bool keepsHistory)

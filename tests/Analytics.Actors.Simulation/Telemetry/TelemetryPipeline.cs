@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Pipeline;
 
 namespace Analytics.Actors.Simulation;
@@ -80,7 +81,7 @@ internal static class TelemetryPipeline
                 .Replace("EXTRA", version % 2 == 0 ? Extra : "", StringComparison.Ordinal)
                 .Replace("KEYED", isKeyed ? "true" : "false", StringComparison.Ordinal)
                 .Replace("MODULE", Module, StringComparison.Ordinal);
-            var read = PipelineReader.Read(Encoding.UTF8.GetBytes(text), "simulation");
+            var read = ChargingPipeline.Read(Encoding.UTF8.GetBytes(text), "simulation");
             return read.Configuration ?? throw new InvalidOperationException(string.Join("\n", read.Problems));
         });
 }

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Pipeline;
 
 namespace Analytics.Actors.Simulation;
@@ -142,7 +143,7 @@ internal sealed class TimestampWorkload
             .Replace("SOURCE", """ "envelope": ["object", "list"], "start": "earliest" """, StringComparison.Ordinal)
             .Replace("ORDER", kind.IsEstimated ? "estimated" : "timestamp", StringComparison.Ordinal)
             .Replace("OPTIONS", """ "requires": "any", "retries": 10, "callTimeout": "5min" """, StringComparison.Ordinal);
-        var read = PipelineReader.Read(Encoding.UTF8.GetBytes(text), "simulation");
+        var read = ChargingPipeline.Read(Encoding.UTF8.GetBytes(text), "simulation");
         return read.Configuration ?? throw new InvalidOperationException(string.Join("\n", read.Problems));
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Binary;
 
@@ -57,7 +58,7 @@ internal sealed class WarmWorkload(World world, SimulatedLog log, int partitions
         var text = Text.Replace("SOURCE", $""" "envelope": "object", "warm": "1h", "keyed": {(isKeyed ? "true" : "false")} """, StringComparison.Ordinal)
             .Replace("MODULE", """ "requires": "any", "coalesce": "every", "retries": 10, "callTimeout": "5min" """, StringComparison.Ordinal)
             .Replace("WATCH", Workload.Watch, StringComparison.Ordinal);
-        var read = PipelineReader.Read(Encoding.UTF8.GetBytes(text), "simulation");
+        var read = ChargingPipeline.Read(Encoding.UTF8.GetBytes(text), "simulation");
         return read.Configuration ?? throw new InvalidOperationException(string.Join("\n", read.Problems));
     });
 

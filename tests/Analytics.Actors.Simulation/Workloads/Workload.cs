@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Routing;
@@ -268,7 +269,7 @@ internal sealed partial class Workload
             .Replace("KEYED", isKeyed ? "true" : "false", StringComparison.Ordinal)
             .Replace("STATION", isOther ? "otherId" : "stationId", StringComparison.Ordinal)
             .Replace("EXTRA", isOther ? ",\n\"extra\": { \"topics\": [\"METERS\"] }" : "", StringComparison.Ordinal);
-        var read = PipelineReader.Read(System.Text.Encoding.UTF8.GetBytes(text), "simulation");
+        var read = ChargingPipeline.Read(System.Text.Encoding.UTF8.GetBytes(text), "simulation");
         return read.Configuration ?? throw new InvalidOperationException(string.Join("\n", read.Problems));
     }
 }

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
@@ -162,7 +163,7 @@ public sealed class PipelineSchemaTests() : SchemaTests("pipeline", SchemaSample
 
     private protected override string Read(ConfigurationObject root, ConfigurationProblems problems)
     {
-        var pipeline = PipelineReader.Read(root, problems);
+        var pipeline = PipelineReader.Read(root, OcppProtocol.Instance, problems);
         return JsonSerializer.Serialize(new { pipeline.TimeZone, pipeline.IdCase, pipeline.Topics, pipeline.DeviceWindows, pipeline.Modules });
     }
 }

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Akka.Hosting;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Storage.Sqlite;
@@ -54,7 +55,7 @@ internal static class TestTimeouts
             module["batch"]!["deadline"] ??= Duration;
         }
 
-        var reading = PipelineReader.Read(Encoding.UTF8.GetBytes(json.ToJsonString()), "pipeline.json");
+        var reading = ChargingPipeline.Read(Encoding.UTF8.GetBytes(json.ToJsonString()), "pipeline.json");
         return reading.Configuration ?? throw new InvalidOperationException(string.Join('\n', reading.Problems));
     }
 }

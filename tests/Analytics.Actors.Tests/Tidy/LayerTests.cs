@@ -54,9 +54,7 @@ public partial class LayerTests
                          from line in File.ReadLines(file)
                          where Regex.IsMatch(line, @"\bCharging[.;]")
                          select $"{Path.GetFileName(file)}: {line.Trim()}";
-        references.ShouldBe(
-            ["IDeviceProtocol.cs: public static IDeviceProtocol Instance { get; } = new Charging.OcppProtocol();"],
-            "add a member to IDeviceProtocol or ProtocolView instead");
+        references.ShouldBeEmpty("add a member to IDeviceProtocol or ProtocolView instead");
     }
 
     [Fact]

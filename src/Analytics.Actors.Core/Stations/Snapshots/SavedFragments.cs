@@ -54,19 +54,19 @@ internal static class SavedFragments
 
     public static CapturedTopic LoadTopic(Protocol.CapturedTopic saved, PipelineConfiguration pipeline)
     {
-        var fragment = Load(saved, FragmentForm.Of(pipeline.FindWindow(saved.Topic)));
+        var fragment = Load(saved, FragmentForm.Of(pipeline.FindWindow(saved.Topic)), pipeline.Protocol);
         return new(saved.Topic, (TopicStatus)saved.Status, saved.Reason, saved.AgeSeconds, fragment, null, -1) { IsStale = saved.Stale };
     }
 
     public static EventSpan? SpanOf(TriggerState saved) =>
         saved.SpanRevision > 0 ? new EventSpan(saved.SpanStartMs, saved.SpanEndMs, saved.SpanRevision) : null;
 
-    public static InputFragment? Load(Protocol.CapturedTopic saved, FragmentForm form)
+    public static InputFragment? Load(Protocol.CapturedTopic saved, FragmentForm form, IDeviceProtocol protocol)
     {
         if (saved.Json.IsEmpty) return null;
         var fields = JsonFragment.Parse(saved.Json.Memory);
-        if (!saved.HasFilledPeriods) return RestoredFragment.Of(fields, form);
-        if (saved.Measured is not { } measured) return RestoredFragment.Of(fields, form, saved.FilledPeriods);
+        if (!saved.HasFilledPeriods) return RestoredFragment.Of(fields, form, protocol);
+        if (saved.Measured is not { } measured) return RestoredFragment.Of(fields, form, protocol, saved.FilledPeriods);
         // Scoring compares positions on the axis and never converts them to times, so the time zone is not stored.
         var axis = new PeriodAxis(LocalClock.Utc, measured.PeriodMs);
         var series = new MeasuredSeries(axis, measured.NewestMs, measured.Values.Count, GridColumn.Of([.. measured.Values], 1, null))
@@ -74,6 +74,6 @@ internal static class SavedFragments
             RestoredNextStartMs = measured.HasNextStartMs ? measured.NextStartMs : null,
         };
         var name = measured.Name;
-        return RestoredFragment.Of(fields, form, saved.FilledPeriods, wanted => wanted == name ? series : null);
+        return RestoredFragment.Of(fields, form, protocol, saved.FilledPeriods, wanted => wanted == name ? series : null);
     }
 }

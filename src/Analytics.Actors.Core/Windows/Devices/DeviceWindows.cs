@@ -108,7 +108,7 @@ internal sealed class DeviceWindows(WindowContexts contexts)
     private DeviceWindow Create(TopicConfiguration topic)
     {
         var context = contexts.Of(topic);
-        var window = topic.Lookup is null ? IDeviceProtocol.Instance.CreateDeviceWindow(context) : new LookupWindow(context);
+        var window = topic.Lookup is null ? topic.Protocol.CreateDeviceWindow(context) : new LookupWindow(context);
         windows.Set(window);
         return window;
     }

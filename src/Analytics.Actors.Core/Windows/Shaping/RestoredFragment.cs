@@ -32,9 +32,10 @@ internal sealed class RestoredFragment : InputFragment
     private DateTime[]? Times => Form.GridPeriodMs > 0 && Names.Count > 0 ? field ??= ParseTimes(fields.JsonAt(0).Span, Form.GridPeriodMs) : null;
 
     /// <param name="findMeasured">Returns a series of a grid without the values that were filled in.</param>
-    public static InputFragment Of(JsonFragment fields, FragmentForm form, int? filledPeriods = null, Func<string, MeasuredSeries?>? findMeasured = null)
+    public static InputFragment Of(
+        JsonFragment fields, FragmentForm form, IDeviceProtocol protocol, int? filledPeriods = null, Func<string, MeasuredSeries?>? findMeasured = null)
     {
-        if (form.IsView && IDeviceProtocol.Instance.RestoreView(fields) is { } view) return view;
+        if (form.IsView && protocol.RestoreView(fields) is { } view) return view;
         return new RestoredFragment(fields, form, filledPeriods, findMeasured);
     }
 

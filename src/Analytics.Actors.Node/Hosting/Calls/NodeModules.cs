@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Suspensions;
@@ -104,7 +105,7 @@ internal sealed class NodeModules(ModuleLoader loader, CodeCache archives, NodeD
     /// <param name="prepares">True if the pipeline is about to be applied. The node then keeps the loaded modules for that version.</param>
     public async Task<CodeCheck> CheckAsync(string text, Deployment deployment, bool prepares, CancellationToken cancellation)
     {
-        if (PipelineReader.Read(System.Text.Encoding.UTF8.GetBytes(text), "the file").Configuration is not { } given) return CodeCheck.Empty;
+        if (ChargingPipeline.Read(System.Text.Encoding.UTF8.GetBytes(text), "the file").Configuration is not { } given) return CodeCheck.Empty;
         await archives.FetchAsync(deployment, cancellation).ConfigureAwait(false);
         var problems = CheckInstalled(given);
         var loaded = await loader.LoadAllAsync(given with { Deployment = deployment }, prepares && problems.Count == 0).ConfigureAwait(false);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
@@ -56,7 +57,7 @@ internal sealed class ConfigurationVersions(ICheckpointStore store, NodeOptions 
     public async Task<PipelineConfiguration?> ReadOldAsync(long number, CancellationToken cancellation)
     {
         if (await store.ReadConfigurationAsync(number, cancellation).ConfigureAwait(false) is not { } version) return null;
-        var reading = PipelineReader.Read(Encoding.UTF8.GetBytes(version.Text), $"configuration version {number}");
+        var reading = ChargingPipeline.Read(Encoding.UTF8.GetBytes(version.Text), $"configuration version {number}");
         var pipeline = reading.Configuration
             ?? throw new ConfigurationRefusedException($"Cannot read configuration version {number}: {string.Join("; ", reading.Problems)}");
         return version.HasExecutionPlans ? pipeline : LegacyOutputs.AsLegacy(pipeline);
@@ -73,7 +74,7 @@ internal sealed class ConfigurationVersions(ICheckpointStore store, NodeOptions 
     /// <summary>Parses a pipeline text and checks it against this node's options.</summary>
     public (PipelineConfiguration? Pipeline, IReadOnlyList<ConfigurationProblem> Problems) Check(string text, string name)
     {
-        var reading = PipelineReader.Read(Encoding.UTF8.GetBytes(text), name);
+        var reading = ChargingPipeline.Read(Encoding.UTF8.GetBytes(text), name);
         return (reading.Configuration, reading.Configuration is { } pipeline ? PipelineCheck.Compare(name, pipeline, options) : reading.Problems);
     }
 

@@ -69,5 +69,6 @@ internal static class ReceivedInput
         let form = FragmentForm.Of(topic)
         where form != default
         let names = InputSchema.Of(topic).Fields.Select(field => field.Name).Intersect(fields.Names).ToArray()
-        select new TopicFragment(topic.Name, RestoredFragment.Of(new JsonFragment(names, Array.ConvertAll(names, fields.GetJson)), form));
+        let claimed = new JsonFragment(names, Array.ConvertAll(names, fields.GetJson))
+        select new TopicFragment(topic.Name, RestoredFragment.Of(claimed, form, topic.Protocol));
 }

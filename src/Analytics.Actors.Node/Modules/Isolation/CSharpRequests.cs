@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text.Json;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Shaping;
@@ -40,6 +41,6 @@ internal static class CSharpRequests
     {
         public static Topic Of(TopicFragment topic) => new(topic.Topic, topic.Fragment?.ToJsonObject(), topic.Fragment?.Form ?? default);
 
-        public TopicFragment Restore() => new(Name, Json is null ? null : RestoredFragment.Of(JsonFragment.Parse(Json), Form));
+        public TopicFragment Restore() => new(Name, Json is null ? null : RestoredFragment.Of(JsonFragment.Parse(Json), Form, OcppProtocol.Instance));
     }
 }

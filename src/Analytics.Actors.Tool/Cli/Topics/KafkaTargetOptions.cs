@@ -3,6 +3,7 @@ using System.CommandLine.Completions;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
@@ -149,7 +150,7 @@ internal sealed class KafkaTargetOptions
 
     private static (PipelineConfiguration Pipeline, long Version)? PipelineOf(JsonNode? shown) =>
         shown?["text"]?.ToString() is { } text
-        && PipelineReader.Read(Encoding.UTF8.GetBytes(text), "the node's pipeline").Configuration is { } deployed
+        && ChargingPipeline.Read(Encoding.UTF8.GetBytes(text), "the node's pipeline").Configuration is { } deployed
         ? (deployed, (long?)shown["version"] ?? 0)
         : null;
 

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
@@ -68,7 +69,7 @@ internal sealed class SessionFile : IDisposable
     };
 
     private static PipelineConfiguration Undeclared { get; } =
-        PipelineReader.Read("""{ "timeZone": "Z", "topics": { "T": {} }, "modules": {} }"""u8.ToArray(), "").Configuration! with
+        ChargingPipeline.Read("""{ "timeZone": "Z", "topics": { "T": {} }, "modules": {} }"""u8.ToArray(), "").Configuration! with
         {
             Topics = new Dictionary<string, TopicConfiguration>(),
         };

@@ -1,6 +1,6 @@
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Node.Configuration;
@@ -29,7 +29,7 @@ internal sealed class CountedFleet
     {
         Chargers = chargers;
         traffic = new FleetTraffic(chargers, OriginSeconds, startsIdle: true);
-        var reading = PipelineReader.Read(File.ReadAllBytes(FleetPipeline.ShippedPath), FleetPipeline.ShippedPath);
+        var reading = ChargingPipeline.Read(File.ReadAllBytes(FleetPipeline.ShippedPath), FleetPipeline.ShippedPath);
         var pipeline = reading.Configuration ?? throw new BenchFailedException($"The pipeline is invalid: {string.Join("; ", reading.Problems)}");
         var intervals = new CheckpointOptions();
         core = new CoreDriver(pipeline, NowMs, new CoreDriverOptions

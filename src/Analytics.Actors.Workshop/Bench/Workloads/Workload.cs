@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Tool.Demo.Fleet;
 
@@ -44,7 +45,7 @@ internal abstract class Workload(int stations, WorkloadOptions options)
     /// <summary>Returns the parsed pipeline.</summary>
     public PipelineConfiguration Configuration(bool keyed)
     {
-        var reading = PipelineReader.Read(Encoding.UTF8.GetBytes(Pipeline(keyed)), Name);
+        var reading = ChargingPipeline.Read(Encoding.UTF8.GetBytes(Pipeline(keyed)), Name);
         return reading.Configuration
             ?? throw new InvalidOperationException($"The pipeline of workload {Name} is invalid: {string.Join("; ", reading.Problems)}");
     }

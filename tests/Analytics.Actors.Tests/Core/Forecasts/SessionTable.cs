@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
@@ -32,7 +33,7 @@ internal sealed record SessionTable(IReadOnlyList<TableSession> Sessions)
     {
         get
         {
-            var reading = PipelineReader.Read(Encoding.UTF8.GetBytes($$"""
+            var reading = ChargingPipeline.Read(Encoding.UTF8.GetBytes($$"""
                 { "timeZone": "Europe/Berlin",
                   "topics": { "SESSIONS": { {{Options}} "time": "start", "id": "id", "period": "1h", "window": {{Window}}, "fill": "zero",
                     "lateness": "{{LatenessHours}}h", "triggers": "{{Triggers}}", "shape": { "kind": "grid", "times": "hour",

@@ -1,5 +1,5 @@
 using System.Text;
-using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Tests.Core.Pipeline;
 
@@ -35,7 +35,7 @@ public class HandlerPipelineTests
     [InlineData("\"envelope\": \"object\"", null, "receives what the handler returns")]
     public void A_module_that_reads_the_handler_s_records_must_declare_their_format(string output, string? error, string? warning)
     {
-        var read = PipelineReader.Read(Encoding.UTF8.GetBytes(SmallPipelines.Build(
+        var read = ChargingPipeline.Read(Encoding.UTF8.GetBytes(SmallPipelines.Build(
             $$""" "METERS": { "envelope": "list", "fields": ["value"] }, "MODULE-OUTPUT-M": { {{output}} } """,
             $$""" "m": { "topics": ["METERS"], {{Handled}} }, "after": { "topics": ["METERS"], "dependsOn": ["m"] } """)), "pipeline.json");
         string.Join('\n', read.Problems).ShouldMatch(error is null ? "^$" : $"modules.m.batch.handler.*{error}");

@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Charging;
 
 namespace Analytics.Actors.Tests.Core.Pipeline;
 
@@ -25,7 +25,7 @@ public class EveryNodeTests
         {
             foreach (var wrong in WrongValues.Prepend(null))
             {
-                var reading = PipelineReader.Read(Changed(path, wrong), "pipeline.json");
+                var reading = ChargingPipeline.Read(Changed(path, wrong), "pipeline.json");
                 var place = $"{string.Join('/', path)} := {(wrong is { Length: > 40 } ? "long" : wrong ?? "deleted")}";
                 (reading.Configuration is null).ShouldBe(reading.Problems.Count > 0, place);
                 if (reading.Configuration is null) refused++;
@@ -80,7 +80,7 @@ public class EveryNodeTests
             var root = PipelineFiles.DefaultJson();
             if (path.Contains("settings") || NodeAt(root, path) is not JsonObject target) continue;
             target["colour"] = 7;
-            var reading = PipelineReader.Read(Encoding.UTF8.GetBytes(root.ToJsonString()), "pipeline.json");
+            var reading = ChargingPipeline.Read(Encoding.UTF8.GetBytes(root.ToJsonString()), "pipeline.json");
             reading.Problems.ShouldContain(problem => problem.Path.EndsWith("colour", StringComparison.Ordinal), string.Join('/', path));
         }
     }

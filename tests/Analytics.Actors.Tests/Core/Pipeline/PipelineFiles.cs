@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Tests.Tidy;
 using Analytics.Actors.Tool.Cli.Authoring;
@@ -19,7 +20,7 @@ internal static class PipelineFiles
 
     public static PipelineConfiguration DefaultConfiguration()
     {
-        var reading = PipelineReader.Read(File.ReadAllBytes(Default), Default);
+        var reading = ChargingPipeline.Read(File.ReadAllBytes(Default), Default);
         reading.Problems.ShouldBeEmpty();
         return reading.Configuration.ShouldNotBeNull();
     }
@@ -27,7 +28,7 @@ internal static class PipelineFiles
     /// <summary>Reads a pipeline that must be valid.</summary>
     public static PipelineConfiguration Valid(string text)
     {
-        var reading = PipelineReader.Read(Encoding.UTF8.GetBytes(text), "pipeline.json");
+        var reading = ChargingPipeline.Read(Encoding.UTF8.GetBytes(text), "pipeline.json");
         reading.Problems.ShouldBeEmpty();
         return reading.Configuration.ShouldNotBeNull();
     }

@@ -1,5 +1,6 @@
 using System.Text;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
@@ -60,7 +61,7 @@ public sealed class SharedSourceTests
     [InlineData(""" }, "G": { """, "sources.G", "no entry of \"topics\" reads this topic")]
     public void A_problem_is_reported_once_at_its_source(string keys, string path, string rule)
     {
-        var problem = PipelineReader.Read(Encoding.UTF8.GetBytes(Text(keys, "")), "p").Problems.ShouldHaveSingleItem();
+        var problem = ChargingPipeline.Read(Encoding.UTF8.GetBytes(Text(keys, "")), "p").Problems.ShouldHaveSingleItem();
         problem.Path.ShouldBe(path);
         problem.Rule.ShouldContain(rule);
     }

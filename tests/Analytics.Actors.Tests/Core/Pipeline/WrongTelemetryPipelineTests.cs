@@ -1,5 +1,5 @@
 using System.Text;
-using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Tests.Core.Windows.Samples;
 
 namespace Analytics.Actors.Tests.Core.Pipeline;
@@ -99,7 +99,7 @@ public class WrongTelemetryPipelineTests
 
     private static void AssertRejected(string pipeline, string path, string rule)
     {
-        var problems = PipelineReader.Read(Encoding.UTF8.GetBytes(pipeline), "pipeline.json").Problems;
+        var problems = ChargingPipeline.Read(Encoding.UTF8.GetBytes(pipeline), "pipeline.json").Problems;
         problems.Any(problem => problem.Path.StartsWith(path, StringComparison.Ordinal) && problem.Rule.Contains(rule, StringComparison.Ordinal))
             .ShouldBeTrue(string.Join(Environment.NewLine, problems));
     }

@@ -1,5 +1,6 @@
 using System.IO.Compression;
 using System.Text;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Tests.Core.Pipeline;
@@ -188,7 +189,7 @@ public class UnwrappingTests
         PipelineFiles.Valid(PipelineFiles.WithTopic("\"unwrap\": [\"gzip\", \"connect\"]")).Topics["T"].Unwrap.ShouldBe([Wrapping.Gzip, Wrapping.Connect]);
         foreach (var (setting, rule) in new[] { ("\"gzp\"", "Did you mean \"gzip\"?"), ("5", "or a list of these"), ("[\"gzip\",\"gzip\"]",
             "is listed twice") })
-            PipelineReader.Read(Encoding.UTF8.GetBytes(PipelineFiles.WithTopic($"\"unwrap\": {setting}")), "p").Problems.Single().ToString()
+            ChargingPipeline.Read(Encoding.UTF8.GetBytes(PipelineFiles.WithTopic($"\"unwrap\": {setting}")), "p").Problems.Single().ToString()
                 .ShouldContain(rule);
     }
 

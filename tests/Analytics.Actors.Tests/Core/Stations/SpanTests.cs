@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Nodes;
-using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Tests.Core.Pipeline;
 using static Analytics.Actors.Tests.Core.CoreNode;
 using static Analytics.Actors.Tests.Core.SmallPipelines;
@@ -303,7 +303,7 @@ public class SpanTests
     [InlineData(""" "trigger": { "window": "1min" }, "batch": "record" """, "batch", "sends each result as its own record")]
     public void Options_that_conflict_with_a_window_trigger_are_rejected(string options, string path, string rule)
     {
-        var problem = PipelineReader.Read(System.Text.Encoding.UTF8.GetBytes(OneModule(options)), "pipeline.json").Problems.ShouldHaveSingleItem();
+        var problem = ChargingPipeline.Read(System.Text.Encoding.UTF8.GetBytes(OneModule(options)), "pipeline.json").Problems.ShouldHaveSingleItem();
         problem.Path.ShouldBe("modules.m." + path);
         problem.Rule.ShouldContain(rule);
     }

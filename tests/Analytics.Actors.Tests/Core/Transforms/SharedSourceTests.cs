@@ -2,10 +2,10 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Outputs;
-using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Tests.Core.Pipeline;
@@ -54,7 +54,7 @@ public class SharedSourceTests
     [InlineData("""{ "unwrap": "text" }""", "needs a \"transform\"")]
     [InlineData("""{ "unwrap": ["text", "gzip"], "transform": "value" }""", "must be the last layer")]
     public void Text_is_the_last_layer_in_front_of_a_transform(string topic, string problem) =>
-        PipelineReader.Read(Bytes($$"""{ "topics": { "A": {{topic}} }, "modules": {} }"""), "p").Problems.ShouldHaveSingleItem().ToString().ShouldContain(problem);
+        ChargingPipeline.Read(Bytes($$"""{ "topics": { "A": {{topic}} }, "modules": {} }"""), "p").Problems.ShouldHaveSingleItem().ToString().ShouldContain(problem);
 
     [Theory]
     [InlineData("value.absent")]
@@ -233,7 +233,7 @@ public class SharedSourceTests
         {
             var expression = random.Next(2) == 0 ? $"{{stationId: 'S1', a: {RandomExpression(random, 3)}}}" : RandomExpression(random, 4);
             if (random.Next(6) == 0) expression = expression.Insert(random.Next(expression.Length), random.GetString("`'\"[]{}()&|$.*\\é#", 1));
-            var reading = PipelineReader.Read(Bytes(PipelineOf(expression, "value")), "pipeline.json");
+            var reading = ChargingPipeline.Read(Bytes(PipelineOf(expression, "value")), "pipeline.json");
             if (reading.Configuration is null)
             {
                 reading.Problems.ShouldHaveSingleItem(expression).Rule.ShouldContain("position", customMessage: expression);

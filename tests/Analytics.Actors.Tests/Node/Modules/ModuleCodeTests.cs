@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
@@ -209,7 +210,7 @@ public sealed class ModuleCodeTests : IDisposable
     }
 
     private static PipelineReadResult Read(string module) =>
-        PipelineReader.Read(System.Text.Encoding.UTF8.GetBytes($$"""{ "topics": { "T": {} }, "modules": { "m": {{module}} } }"""), "test");
+        ChargingPipeline.Read(System.Text.Encoding.UTF8.GetBytes($$"""{ "topics": { "T": {} }, "modules": { "m": {{module}} } }"""), "test");
 
     private void Write(string file)
     {

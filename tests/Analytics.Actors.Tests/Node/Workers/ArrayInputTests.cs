@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
@@ -108,7 +109,7 @@ public sealed class ArrayInputTests
             var live = Shape(topic, ["""{"t":"2025-10-26T00:00:00Z","total":1}""", .. Enumerable.Range(0, random.Next(4)).Select(_ => Row())]);
             var saved = new CapturedTopic();
             SavedFragments.Save(live, saved, null);
-            fragments.AddRange(live, SavedFragments.Load(saved, live.Form)!);
+            fragments.AddRange(live, SavedFragments.Load(saved, live.Form, OcppProtocol.Instance)!);
         }
 
         var seen = await ShowAsync(rules, fragments);
@@ -145,7 +146,7 @@ public sealed class ArrayInputTests
             var live = Shape(topic, [.. Enumerable.Range(0, random.Next(1, 7)).Select(_ => $$"""{"kw":{{random.Pick(values)}},"gunId":{{round}}}""")]);
             var saved = new CapturedTopic();
             SavedFragments.Save(live, saved, null);
-            fragments.AddRange(live, SavedFragments.Load(saved, live.Form)!);
+            fragments.AddRange(live, SavedFragments.Load(saved, live.Form, OcppProtocol.Instance)!);
         }
 
         var seen = await ShowAsync(Rules(topic), fragments);
@@ -185,7 +186,7 @@ public sealed class ArrayInputTests
 
     private static PipelineConfiguration Pipeline(string topic)
     {
-        var reading = PipelineReader.Read(Encoding.UTF8.GetBytes($$"""
+        var reading = ChargingPipeline.Read(Encoding.UTF8.GetBytes($$"""
             { "timeZone": "Europe/Berlin", "topics": { "T": { {{topic}} } },
               "modules": { "m": { "topics": ["T"], "code": "python:m:f", "arrays": "numpy" } } }
             """), "test");

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
@@ -29,7 +30,7 @@ internal sealed class ModuleFolder : IAsyncDisposable
     public IModule Module => Loader.Use(used ??= Pipeline())["m"];
 
     /// <param name="keys">More keys of the module, as JSON without the braces.</param>
-    public static PipelineConfiguration Pipeline(string keys = "", string code = "python:m:f") => PipelineReader.Read(Encoding.UTF8.GetBytes($$"""
+    public static PipelineConfiguration Pipeline(string keys = "", string code = "python:m:f") => ChargingPipeline.Read(Encoding.UTF8.GetBytes($$"""
         { "topics": { "T": {} }, "modules": { "m": { "topics": ["T"], "code": "{{code}}" {{(keys.Length == 0 ? "" : $", {keys}")}} } } }
         """), "test").Configuration.ShouldNotBeNull();
 

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Text;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Workers;
@@ -392,7 +392,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
     private PythonModule Make(
         string code, string? settings = null, int threads = 1, int processes = 1, int timeoutMs = NoTimeoutMs, string? python = null, TimeProvider? time = null)
     {
-        var pipeline = PipelineReader.Read(Encoding.UTF8.GetBytes($$"""
+        var pipeline = ChargingPipeline.Read(Encoding.UTF8.GetBytes($$"""
             { "codeTables": { "kinds": { "00": "peak" } }, "topics": { "T": {} }, "modules": { "m": { "topics": ["T"], "code": "{{code}}", "callTimeout": "{{timeoutMs}}ms" {{(settings is null ? "" : $", \"settings\": {settings}")}} } } }
             """), "test").Configuration.ShouldNotBeNull();
         loader = new ModuleLoader(new CodeOptions { Folders = [folder], Pythons = [python ?? Python] }, _ => new WorkerLimits(processes, threads), log, Warn,

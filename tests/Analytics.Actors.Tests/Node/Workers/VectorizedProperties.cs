@@ -2,9 +2,9 @@ using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
-using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Node.Offline;
 
@@ -53,7 +53,7 @@ public sealed partial class VectorizedProperties
     private static List<string> Uploads(ModuleFolder folder, int seed, string keys)
     {
         // Only single calls have retry jitter, which changes the time of an upload. The jitter of 1 ms rounds to 0.
-        var pipeline = PipelineReader.Read(Encoding.UTF8.GetBytes($$"""
+        var pipeline = ChargingPipeline.Read(Encoding.UTF8.GetBytes($$"""
             { "topics": { "T": { "envelope": "list", "fields": ["value"] }, "MODULE-OUTPUT-A": {} },
               "modules": { "a": { "topics": ["T"], "retries": 1, "retryDelay": "1ms", {{keys}} },
                            "b": { "topics": ["T", "MODULE-OUTPUT-A"], "retryDelay": "1ms", {{keys}} } } }

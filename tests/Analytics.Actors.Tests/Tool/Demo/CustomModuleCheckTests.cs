@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Tool.Demo;
 using Analytics.Actors.Tool.Demo.Verification;
 
@@ -33,7 +33,7 @@ public class CustomModuleCheckTests
             JsonNode.Parse("""{ "module": "plain", "calls": { "result": 9 } }""")!,
         ]);
 
-        report = CustomModuleCheck.Apply(report, PipelineReader.Read(Encoding.UTF8.GetBytes(Pipeline), "pipeline.json").Configuration!, calls);
+        report = CustomModuleCheck.Apply(report, ChargingPipeline.Read(Encoding.UTF8.GetBytes(Pipeline), "pipeline.json").Configuration!, calls);
 
         var lines = report.ToText().Split('\n', StringSplitOptions.TrimEntries);
         lines.ShouldContain($"peak: 10 ready stations; handler: {expected}");
@@ -49,7 +49,7 @@ public class CustomModuleCheckTests
     public void The_demo_fails_if_every_call_of_a_module_fails(int successes, string verdict)
     {
         var calls = new Dictionary<(string, string), long> { [("plain", "error")] = 30, [("plain", "timeout")] = 2, [("plain", "nothing")] = successes };
-        var pipeline = PipelineReader.Read(Encoding.UTF8.GetBytes(Pipeline), "pipeline.json").Configuration!;
+        var pipeline = ChargingPipeline.Read(Encoding.UTF8.GetBytes(Pipeline), "pipeline.json").Configuration!;
         CustomModuleCheck.Apply(FlawlessRun.OfFleet().Report() with { Modules = [] }, pipeline, calls).Verdict.ShouldBe(verdict);
     }
 }

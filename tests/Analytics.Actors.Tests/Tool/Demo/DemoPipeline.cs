@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Tool.Demo.Fleet;
@@ -34,6 +35,7 @@ internal static class DemoPipeline
         foreach (var module in modules) topics.Add(module.OutputTopic, Topic(module.OutputTopic) with { OutputOf = module.Name, HasUploadFormat = true });
         return new PipelineConfiguration
         {
+            Protocol = OcppProtocol.Instance,
             TimeZone = LocalClock.Of(TimeSpan.FromHours(8)),
             Topics = topics,
             Modules = modules.ToDictionary(module => module.Name,
@@ -42,7 +44,7 @@ internal static class DemoPipeline
     }
 
     private static TopicConfiguration Topic(string name) =>
-        new() { Name = name, Envelope = [new EnvelopeForm(EnvelopeKind.Object)], StationPaths = ["stationId", "station_id"] };
+        new() { Name = name, Protocol = OcppProtocol.Instance, Envelope = [new EnvelopeForm(EnvelopeKind.Object)], StationPaths = ["stationId", "station_id"] };
 
     private static ModuleConfiguration Module(string name, string output, string[] topics, string[]? required = null) =>
         new() { Name = name, Topics = topics, RequiredTopics = required ?? topics, OutputTopic = output };

@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Tool.Demo;
 using Analytics.Actors.Tool.Demo.Fleet;
 
@@ -22,7 +22,7 @@ public class DemoTopicsTests
     public void A_prefix_renames_every_topic(string file)
     {
         var text = File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "cluster-config", file));
-        var pipeline = PipelineReader.Read(text, file).Configuration!;
+        var pipeline = ChargingPipeline.Read(text, file).Configuration!;
         var before = new DemoTopics(pipeline, "g", 4);
 
         var after = new DemoTopics(DemoTopics.WithPrefix(pipeline, "g."), "g", 4);

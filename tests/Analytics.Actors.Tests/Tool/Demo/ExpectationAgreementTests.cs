@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Tests.Core.Records;
@@ -46,6 +47,6 @@ public class ExpectationAgreementTests
     private static PipelineConfiguration Pipeline()
     {
         const string file = "cluster-config/pipeline.json";
-        return PipelineReader.Read(File.ReadAllBytes(Path.Combine(Repository.Root, file)), file).Configuration.ShouldNotBeNull();
+        return ChargingPipeline.Read(File.ReadAllBytes(Path.Combine(Repository.Root, file)), file).Configuration.ShouldNotBeNull();
     }
 }

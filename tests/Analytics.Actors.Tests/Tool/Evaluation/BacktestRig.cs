@@ -1,8 +1,8 @@
 using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Tool.Evaluation;
@@ -42,7 +42,7 @@ internal sealed class BacktestRig
             "{{module.Name}}": { "topics": ["LOAD"], "retries": 1,
                                  "forecast": { {{module.Declared}} "values": "next", "of": "kw", "horizon": {{module.Horizon}} } }
             """);
-        var reading = PipelineReader.Read(Encoding.UTF8.GetBytes($$"""
+        var reading = ChargingPipeline.Read(Encoding.UTF8.GetBytes($$"""
             {
               "timeZone": "Australia/Melbourne",
               "topics": { "LOAD": { "time": "time", "mode": "merge", "period": "{{periodMinutes}}min", "window": {{window}}, "fill": "zero",

@@ -1,4 +1,5 @@
 using System.Text;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Pipeline;
 
@@ -9,7 +10,7 @@ public class ForecastDeclarationTests
 {
     private const double None = double.NaN;
 
-    private static PipelineReadResult Read(string forecast, string period = "1h", string topic = "LOAD") => PipelineReader.Read(Encoding.UTF8.GetBytes($$"""
+    private static PipelineReadResult Read(string forecast, string period = "1h", string topic = "LOAD") => ChargingPipeline.Read(Encoding.UTF8.GetBytes($$"""
         {
           "topics": {
             "LOAD": { "time": "time", "period": "{{period}}", "window": 7,

@@ -1,4 +1,5 @@
 using System.Text;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
@@ -62,7 +63,7 @@ public sealed class OfflineRunTests
 
     private static PipelineConfiguration Read(string json)
     {
-        var reading = PipelineReader.Read(Encoding.UTF8.GetBytes(json), "pipeline.json");
+        var reading = ChargingPipeline.Read(Encoding.UTF8.GetBytes(json), "pipeline.json");
         return reading.Configuration ?? throw new InvalidOperationException(string.Join('\n', reading.Problems));
     }
 

@@ -1,4 +1,5 @@
 using System.Text;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
@@ -67,7 +68,7 @@ public sealed class ReliabilityWindowTests
         Json(TopicWindows.Load(window.Topic, LocalClock.Utc, Convert.FromHexString(hex))).ToJsonString().ShouldBe(Json(window).ToJsonString());
     }
 
-    private static PipelineReadResult Read(string text) => PipelineReader.Read(Encoding.UTF8.GetBytes(text), "pipeline.json");
+    private static PipelineReadResult Read(string text) => ChargingPipeline.Read(Encoding.UTF8.GetBytes(text), "pipeline.json");
 
     private static string Timeline(int sequence, int minute, string state) =>
         $"{{'charger':'C','gunNo':'1','asOf':'{Time(minute)}','sequence':{sequence},'intervals':[{{'start':'{Time(minute)}','state':'{state}','errorCodes':['E']}}]}}";

@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Charging;
 using static Analytics.Actors.Tests.Core.Stations.Devices.LookupRig;
 
 namespace Analytics.Actors.Tests.Core.Stations.Devices;
@@ -209,7 +209,7 @@ public class SeriesHandoverTests
         var text = PipelineWith(
             topics: $$""" "T": { {{ByDevice}}, "shape": { "kind": "grid", "times": "h", "rowSeries": [{ "from": "kwh", "kind": "counter" }] } }, """,
             modules: """ "grid": { "topics": ["T"] }, """);
-        PipelineReader.Read(Encoding.UTF8.GetBytes(text), "test").Configuration!.Warnings.ShouldHaveSingleItem().ToString()
+        ChargingPipeline.Read(Encoding.UTF8.GetBytes(text), "test").Configuration!.Warnings.ShouldHaveSingleItem().ToString()
             .ShouldContain("declare \"keys\": \"device\"");
     }
 
