@@ -1,10 +1,6 @@
 using Analytics.Actors.Core.Configuration;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Routing;
-using Analytics.Actors.Core.Sources;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Devices;
@@ -55,42 +51,4 @@ internal interface IDeviceProtocol
 
     /// <summary>Returns the fragment of a view from its JSON form, or null if the protocol has no class for these fields.</summary>
     public InputFragment? RestoreView(InputFragment fields);
-
-    /// <summary>Returns null if the views of this device window do not depend on the activity of their source.</summary>
-    public ISourceObserver? CreateSourceObserver(TopicConfiguration deviceWindow, ShardSettings settings, ShardOutputs outputs);
-}
-
-/// <summary>
-/// Tracks the activity of a whole source in one shard, to tell a silent device from a silent source. Every shard sees the records of all
-/// shards in a run, so shards need no messages to agree. In a keyed topic, a shard sees only its own partition.
-/// </summary>
-/// <remarks>Invariant: each checkpoint holds the activity of at least the records before its positions.</remarks>
-internal interface ISourceObserver
-{
-    /// <summary>The configuration of the device window that reads the source.</summary>
-    public TopicConfiguration Topic { get; }
-
-    /// <summary>The newest record timestamp, and how far each partition has been observed.</summary>
-    public SourceActivityState State { get; }
-
-    /// <summary>When the newest record arrived at this owner of the shard, or 0.</summary>
-    public long ArrivedMs { get; }
-
-    /// <summary>The timestamp of the newest record if the whole source is silent, or else null.</summary>
-    public long? SilentSinceMs { get; }
-
-    /// <summary>Returns null if no record of the partition has been observed.</summary>
-    public PartitionActivity? Find(int partition);
-
-    /// <summary>Takes the records of a run that the shard has not seen yet.</summary>
-    /// <param name="fromOffset">The shard's position in the run.</param>
-    public void Observe(RoutedRun run, long fromOffset, long nowMs);
-
-    /// <summary>Judges the gaps of the source up to a record timestamp, and reports its silences.</summary>
-    public void Settle(long clockMs);
-
-    public void Restore(byte[] state);
-
-    /// <summary>Returns the state if it has changed. A change causes no checkpoint itself, because the records can be read again.</summary>
-    public byte[]? TakeChanged();
 }

@@ -5,6 +5,7 @@ using Analytics.Actors.Core.Charging.Uptime;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Routing;
@@ -15,7 +16,7 @@ using Analytics.Actors.Core.Windows.Devices;
 namespace Analytics.Actors.Core.Charging;
 
 /// <summary>Connects OCPP chargers to the engine.</summary>
-internal sealed class OcppProtocol : IDeviceProtocol
+internal sealed class OcppProtocol : IObservingProtocol
 {
     private static readonly FieldLocator Wrapped = new(["frame", "action", "payload"]);
 

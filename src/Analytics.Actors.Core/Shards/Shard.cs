@@ -84,8 +84,7 @@ internal sealed class Shard
         Batches = new BatchRegister(settings, Outputs, Handlers, DedupOffsets, deduplicator.BatchLog, cursors.IsAhead);
         Refusals = new RefusedOutputs(Outputs, Batches);
         backlog = new ShardBacklog(settings, Outputs, Calls, Handlers, Batches, cursors);
-        observers = [.. settings.Pipeline.DeviceWindows.Values
-            .Select(window => window.Protocol.CreateSourceObserver(window, settings, Outputs)).OfType<ISourceObserver>()];
+        observers = CreateObservers(settings, Outputs);
         Progress = new ShardProgress(settings, Id, Outputs.Clocks, cursors, observers, nowMs);
         idleClocks = new IdleClocks(settings, Progress, Outputs.Clocks, cursors, backlog, observers);
 
@@ -585,5 +584,11 @@ internal sealed class Shard
         };
         committing = (checkpoint, [], null);
         return checkpoint;
+    }
+
+    private static ISourceObserver[] CreateObservers(ShardSettings settings, ShardOutputs outputs)
+    {
+        if (settings.Pipeline.Protocol is not IObservingProtocol protocol) return [];
+        return [.. settings.Pipeline.DeviceWindows.Values.Select(window => protocol.CreateSourceObserver(window, settings, outputs)).OfType<ISourceObserver>()];
     }
 }

@@ -58,7 +58,7 @@ internal sealed class RoutedRun
 
     public RoutedEvents Events => routed.Events;
 
-    /// <summary>A cache for the <see cref="ISourceObserver"/> of each shard. Any holder may replace it with another immutable value.</summary>
+    /// <summary>A cache for the source observer of each shard. Any holder may replace it with another immutable value.</summary>
     public object? Summary { get; set; }
 
     /// <summary>The batch manifests, each with the shard that owns the batches, ordered by offset.</summary>

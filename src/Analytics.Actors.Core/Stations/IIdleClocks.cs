@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Progress;
 
 namespace Analytics.Actors.Core.Stations;
 

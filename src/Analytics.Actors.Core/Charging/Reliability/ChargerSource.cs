@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Records.Timestamps;
@@ -33,7 +34,7 @@ internal sealed class ChargerSource(TopicConfiguration protocol, ShardSettings s
 
     /// <summary>Returns the activity of the source that a device window reads.</summary>
     public static SourceActivity ActivityOf(TopicConfiguration protocol, IDeviceOutput output) =>
-        ((ChargerSource)output.ObserverOf(protocol)).activity;
+        ((ChargerSource)output.SourceOf(protocol)).activity;
 
     public PartitionActivity? Find(int partition) => activity.Find(partition);
 

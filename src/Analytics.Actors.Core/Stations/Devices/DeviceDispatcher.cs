@@ -120,7 +120,7 @@ internal sealed class DeviceDispatcher(ShardSettings settings, ShardOutputs outp
 
     void IDeviceOutput.Raise(ShardEvent raised) => outputs.Raise(raised);
 
-    ISourceObserver IDeviceOutput.ObserverOf(TopicConfiguration protocol) => Actor.Context.IdleClocks.ObserverOf(protocol);
+    ISourceState IDeviceOutput.SourceOf(TopicConfiguration protocol) => Actor.Context.IdleClocks.ObserverOf(protocol);
 
     long IDeviceOutput.SourceClockMs(TopicConfiguration protocol) => Actor.Context.IdleClocks.SourceClockMs(protocol, delivery.NowMs);
 

@@ -55,13 +55,20 @@ internal interface IDeviceOutput
 
     void Raise(ShardEvent raised);
 
-    /// <summary>Returns the observer that the protocol has created for the source of a device window.</summary>
-    ISourceObserver ObserverOf(TopicConfiguration protocol);
+    /// <summary>Returns the state that the protocol keeps for the source of a device window.</summary>
+    ISourceState SourceOf(TopicConfiguration protocol);
 
     /// <summary>
     /// Returns the record timestamp up to which the shard has applied all records of that source, or <see cref="long.MinValue"/>.
     /// </summary>
     long SourceClockMs(TopicConfiguration protocol);
+}
+
+/// <summary>The state that a protocol keeps for a whole source in one shard. All devices of the source can read it.</summary>
+internal interface ISourceState
+{
+    /// <summary>The configuration of the device window that reads the source.</summary>
+    TopicConfiguration Topic { get; }
 }
 
 /// <summary>One stored row of a device's state. See <see cref="DeviceWindows"/>.</summary>

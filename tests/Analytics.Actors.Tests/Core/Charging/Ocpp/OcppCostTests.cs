@@ -59,7 +59,7 @@ public sealed class OcppCostTests
 
         public void Raise(ShardEvent raised) => Assert.Fail(raised.ToString());
 
-        public ISourceObserver ObserverOf(TopicConfiguration protocol) => throw new NotSupportedException();
+        public ISourceState SourceOf(TopicConfiguration protocol) => throw new NotSupportedException();
 
         public long SourceClockMs(TopicConfiguration protocol) => long.MinValue;
     }

@@ -108,7 +108,7 @@ public sealed class BacklogAndCostTests
         {
         }
 
-        public ISourceObserver ObserverOf(TopicConfiguration protocol) => throw new NotSupportedException();
+        public ISourceState SourceOf(TopicConfiguration protocol) => throw new NotSupportedException();
 
         public long SourceClockMs(TopicConfiguration protocol) => long.MinValue;
     }
