@@ -1,6 +1,6 @@
 using System.Text;
+using Analytics.Actors.Charging;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Tool.Demo.Fleet;

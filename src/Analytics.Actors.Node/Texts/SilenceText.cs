@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Charging.Reliability;
+using Analytics.Actors.Charging.Reliability;
 using Analytics.Actors.Core.Records.Timestamps;
 
 namespace Analytics.Actors.Node.Texts;

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Analytics.Actors.Charging.Ocpp;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging.Ocpp;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Json;

@@ -1,6 +1,6 @@
+using Analytics.Actors.Charging;
+using Analytics.Actors.Charging.Reliability;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging;
-using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;

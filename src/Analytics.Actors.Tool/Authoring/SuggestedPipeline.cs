@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Analytics.Actors.Charging;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Times;

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Text;
-using Analytics.Actors.Core.Charging.Logs;
+using Analytics.Actors.Charging.Logs;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;

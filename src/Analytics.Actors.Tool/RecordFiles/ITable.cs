@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Charging.Logs;
+using Analytics.Actors.Charging.Logs;
 using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Tool.RecordFiles;

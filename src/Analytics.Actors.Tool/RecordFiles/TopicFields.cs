@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Analytics.Actors.Core.Charging;
+using Analytics.Actors.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Tracing;

@@ -1,3 +1,4 @@
+using Analytics.Actors.Charging.Reliability;
 using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Protocol;
 

@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Charging.Ocpp;
+using Analytics.Actors.Charging.Ocpp;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Tracing;

@@ -1,6 +1,6 @@
 using System.Text;
+using Analytics.Actors.Charging;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Kafka;

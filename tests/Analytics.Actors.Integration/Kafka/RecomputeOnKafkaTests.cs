@@ -1,5 +1,5 @@
 using System.Text;
-using Analytics.Actors.Core.Charging;
+using Analytics.Actors.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Kafka;

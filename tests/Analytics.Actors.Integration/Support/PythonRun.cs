@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Text;
 using System.Text.Json;
-using Analytics.Actors.Core.Charging;
+using Analytics.Actors.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Kafka.Embedded;
 using Analytics.Actors.Node.Configuration;

@@ -1,6 +1,6 @@
 using System.Text;
+using Analytics.Actors.Charging;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using Analytics.Actors.Charging;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
+using Analytics.Actors.Charging;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Protocol;

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text;
-using Analytics.Actors.Core.Charging;
+using Analytics.Actors.Charging;
 using Analytics.Actors.Core.Pipeline;
 
 namespace Analytics.Actors.Simulation;

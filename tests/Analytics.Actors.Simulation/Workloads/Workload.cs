@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
+using Analytics.Actors.Charging;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Routing;

@@ -3,7 +3,7 @@ using Analytics.Actors.Node.Testing;
 using Analytics.Actors.Tests.Core.Pipeline;
 using Analytics.Actors.Tests.Node.Configuration;
 using Analytics.Actors.Tool.Demo.Ocpp;
-using static Analytics.Actors.Tests.Core.Charging.Ocpp.OcppFrames;
+using static Analytics.Actors.Tests.Charging.Ocpp.OcppFrames;
 
 namespace Analytics.Actors.Tests.Samples;
 

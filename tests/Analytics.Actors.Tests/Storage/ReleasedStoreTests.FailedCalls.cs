@@ -3,8 +3,8 @@ using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Replays;
 using Analytics.Actors.Storage;
+using Analytics.Actors.Tests.Charging.Ocpp;
 using Analytics.Actors.Tests.Core;
-using Analytics.Actors.Tests.Core.Charging.Ocpp;
 
 namespace Analytics.Actors.Tests.Storage;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Tests.Core.Charging.Ocpp;
+using Analytics.Actors.Tests.Charging.Ocpp;
 
 namespace Analytics.Actors.Tests.Storage;
 

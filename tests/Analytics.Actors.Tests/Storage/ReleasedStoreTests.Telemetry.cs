@@ -3,8 +3,8 @@ using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Tests.Charging.Ocpp;
 using Analytics.Actors.Tests.Core;
-using Analytics.Actors.Tests.Core.Charging.Ocpp;
 using Analytics.Actors.Tests.Tidy;
 using static Analytics.Actors.Tests.Storage.ReleasedStore;
 

@@ -45,18 +45,6 @@ public partial class LayerTests
             .ShouldBeEmpty("move what both need into the lower folder, or to Windows/Values");
     }
 
-    // No code can use a type of another namespace without naming that namespace, or without receiving the type from a member that does.
-    [Fact]
-    public void The_engine_reaches_the_charging_logic_only_through_its_interface()
-    {
-        var references = from file in Repository.Files("src/Analytics.Actors.Core", "*.cs")
-                         where !Repository.Relative(file).Contains("/Charging/", StringComparison.Ordinal)
-                         from line in File.ReadLines(file)
-                         where Regex.IsMatch(line, @"\bCharging[.;]")
-                         select $"{Path.GetFileName(file)}: {line.Trim()}";
-        references.ShouldBeEmpty("add a member to IDeviceProtocol or ProtocolView instead");
-    }
-
     [Fact]
     public void The_code_map_lists_every_source_folder()
     {

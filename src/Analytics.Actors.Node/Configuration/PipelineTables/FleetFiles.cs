@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json;
-using Analytics.Actors.Core.Charging.Uptime;
+using Analytics.Actors.Charging.Uptime;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Node.Texts;
 

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
+using Analytics.Actors.Charging;
+using Analytics.Actors.Charging.Reliability;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging;
-using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Core.Modules;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Analytics.Actors.Core.Charging;
+using Analytics.Actors.Charging;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;

@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Charging;
+using Analytics.Actors.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Charging;
+using Analytics.Actors.Charging;
 using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Charging.Uptime;
 using Analytics.Actors.Core.Protocol;

@@ -11,7 +11,11 @@ namespace Analytics.Actors.Node.Modules.Assemblies;
 /// <summary>Identifies the libraries of a module that come from no package: referenced projects and assemblies, and native files beside them.</summary>
 internal static class OwnCode
 {
-    private static readonly string[] Product = ["Analytics.Actors.Core", "Analytics.Actors.Kafka", "Analytics.Actors.Storage", "Analytics.Actors.Node"];
+    private static readonly string[] Product =
+    [
+        "Analytics.Actors.Core", "Analytics.Actors.Charging", "Analytics.Actors.Kafka", "Analytics.Actors.Storage",
+        "Analytics.Actors.Node",
+    ];
     private static readonly ConditionalWeakTable<Assembly, SortedDictionary<string, string>> Known = [];
 
     /// <summary>Returns an id of the content of each library, by its file name.</summary>

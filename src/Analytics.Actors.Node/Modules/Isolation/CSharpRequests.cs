@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.Text.Json;
-using Analytics.Actors.Core.Charging;
+using Analytics.Actors.Charging;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Shaping;

@@ -3,7 +3,7 @@ using System.CommandLine.Completions;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Charging;
+using Analytics.Actors.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;

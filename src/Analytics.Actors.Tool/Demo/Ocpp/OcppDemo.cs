@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Analytics.Actors.Core.Charging.Chargers;
+using Analytics.Actors.Charging.Chargers;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Kafka;

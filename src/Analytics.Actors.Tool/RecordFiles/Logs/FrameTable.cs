@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Analytics.Actors.Core.Charging.Logs;
+using Analytics.Actors.Charging.Logs;
 using Analytics.Actors.Node.Texts;
 
 namespace Analytics.Actors.Tool.RecordFiles.Logs;

@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Charging.Logs;
+using Analytics.Actors.Charging.Logs;
 
 namespace Analytics.Actors.Tool.RecordFiles.Logs;
 

@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using Analytics.Actors.Core.Charging.Logs;
+using Analytics.Actors.Charging.Logs;
 using Analytics.Actors.Node.Texts;
 using Analytics.Actors.Node.Tracing;
 

@@ -3,7 +3,7 @@ using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tool.RecordFiles;
 using Analytics.Actors.Tool.Suggest;
 using Analytics.Actors.Tool.Suggest.Sessions;
-using static Analytics.Actors.Core.Charging.Uptime.FleetTableReader;
+using static Analytics.Actors.Charging.Uptime.FleetTableReader;
 
 namespace Analytics.Actors.Tool.Reporting.Fleet;
 

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Analytics.Actors.Core.Charging.Uptime;
+using Analytics.Actors.Charging.Uptime;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Core.Times;
@@ -8,7 +8,7 @@ using Analytics.Actors.Node.Configuration.PipelineTables;
 using Analytics.Actors.Node.Texts;
 using Analytics.Actors.Tool.RecordFiles;
 using static System.FormattableString;
-using static Analytics.Actors.Core.Charging.Uptime.FleetTableReader;
+using static Analytics.Actors.Charging.Uptime.FleetTableReader;
 using static Analytics.Actors.Tool.Reporting.Fleet.FleetColumns;
 
 namespace Analytics.Actors.Tool.Reporting.Fleet;

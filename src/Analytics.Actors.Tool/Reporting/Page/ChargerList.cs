@@ -1,3 +1,4 @@
+using Analytics.Actors.Charging.Reliability;
 using Analytics.Actors.Core.Charging.Reliability;
 using static Analytics.Actors.Tool.Reporting.Page.PageWriter;
 using static Analytics.Actors.Tool.Reporting.ReportFormat;

@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Charging.Reliability;
+using Analytics.Actors.Charging.Reliability;
 using Analytics.Actors.Core.Charging.Uptime;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Literals;

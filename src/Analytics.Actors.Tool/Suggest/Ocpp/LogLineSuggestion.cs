@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using Analytics.Actors.Core.Charging;
-using Analytics.Actors.Core.Charging.Logs;
+using Analytics.Actors.Charging;
+using Analytics.Actors.Charging.Logs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tool.RecordFiles.Logs;

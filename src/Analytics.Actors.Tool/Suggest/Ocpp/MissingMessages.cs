@@ -1,5 +1,5 @@
-using Analytics.Actors.Core.Charging;
-using Analytics.Actors.Core.Charging.Ocpp;
+using Analytics.Actors.Charging;
+using Analytics.Actors.Charging.Ocpp;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Tracing;
 

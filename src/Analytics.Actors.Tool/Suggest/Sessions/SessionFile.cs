@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Analytics.Actors.Core.Charging;
+using Analytics.Actors.Charging;
 using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;

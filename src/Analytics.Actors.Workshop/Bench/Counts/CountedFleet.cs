@@ -1,5 +1,5 @@
+using Analytics.Actors.Charging;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Binary;

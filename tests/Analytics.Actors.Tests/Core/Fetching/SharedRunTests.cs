@@ -9,8 +9,8 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Sources;
 using Analytics.Actors.Tests.Core.Stations.Devices;
 using Google.Protobuf;
+using static Analytics.Actors.Tests.Charging.Ocpp.OcppFrames;
 using static Analytics.Actors.Tests.Core.SmallPipelines;
-using static Analytics.Actors.Tests.Core.Charging.Ocpp.OcppFrames;
 
 namespace Analytics.Actors.Tests.Core.Fetching;
 

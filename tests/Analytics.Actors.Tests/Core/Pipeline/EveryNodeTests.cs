@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Charging;
+using Analytics.Actors.Charging;
 
 namespace Analytics.Actors.Tests.Core.Pipeline;
 

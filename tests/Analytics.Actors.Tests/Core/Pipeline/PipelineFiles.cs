@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Charging;
+using Analytics.Actors.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Tests.Tidy;
 using Analytics.Actors.Tool.Cli.Authoring;

@@ -1,6 +1,6 @@
 using System.IO.Compression;
 using System.Text;
-using Analytics.Actors.Core.Charging;
+using Analytics.Actors.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Tests.Core.Pipeline;

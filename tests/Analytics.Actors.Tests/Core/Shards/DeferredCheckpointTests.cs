@@ -2,8 +2,8 @@ using System.Text;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Records.Binary;
-using Analytics.Actors.Tests.Core.Charging.Ocpp;
-using Analytics.Actors.Tests.Core.Charging.Reliability;
+using Analytics.Actors.Tests.Charging.Ocpp;
+using Analytics.Actors.Tests.Charging.Reliability;
 using static Analytics.Actors.Tests.Core.SmallPipelines;
 
 namespace Analytics.Actors.Tests.Core.Shards;

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
+using Analytics.Actors.Charging;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Tests.Core.Pipeline;
 using static Analytics.Actors.Tests.Core.CoreNode;

@@ -1,7 +1,7 @@
 using System.Text;
 using Analytics.Actors.Core;
-using Analytics.Actors.Tests.Core.Charging.Ocpp;
-using Analytics.Actors.Tests.Core.Charging.Reliability;
+using Analytics.Actors.Tests.Charging.Ocpp;
+using Analytics.Actors.Tests.Charging.Reliability;
 using static Analytics.Actors.Tests.Core.SmallPipelines;
 
 namespace Analytics.Actors.Tests.Core.Stations;

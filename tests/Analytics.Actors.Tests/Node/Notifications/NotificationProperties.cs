@@ -1,10 +1,11 @@
+using Analytics.Actors.Charging.Reliability;
 using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Node.Metrics;
 using Analytics.Actors.Node.Notifications;
 using Analytics.Actors.Storage.Sqlite;
-using Analytics.Actors.Tests.Core.Charging.Ocpp;
-using Analytics.Actors.Tests.Core.Charging.Reliability;
+using Analytics.Actors.Tests.Charging.Ocpp;
+using Analytics.Actors.Tests.Charging.Reliability;
 using Analytics.Actors.Tests.Node.Http;
 
 namespace Analytics.Actors.Tests.Node.Notifications;

@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Charging;
+using Analytics.Actors.Charging;
 using Analytics.Actors.Tool.Demo;
 using Analytics.Actors.Tool.Demo.Verification;
 

@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Charging;
+using Analytics.Actors.Charging;
 using Analytics.Actors.Tool.Demo;
 using Analytics.Actors.Tool.Demo.Fleet;
 

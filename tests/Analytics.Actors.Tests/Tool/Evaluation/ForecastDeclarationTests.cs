@@ -1,5 +1,5 @@
 using System.Text;
-using Analytics.Actors.Core.Charging;
+using Analytics.Actors.Charging;
 using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Pipeline;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Tests.Core.Charging.Ocpp;
-using Analytics.Actors.Tests.Core.Charging.Reliability;
+using Analytics.Actors.Tests.Charging.Ocpp;
+using Analytics.Actors.Tests.Charging.Reliability;
 using Analytics.Actors.Tests.Tool.RecordFiles.Logs;
 
 namespace Analytics.Actors.Tests.Tool.Reporting;

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Analytics.Actors.Core.Charging.Logs;
+using Analytics.Actors.Charging.Logs;
 
 namespace Analytics.Actors.Tool.RecordFiles.Logs.Chargers;
 

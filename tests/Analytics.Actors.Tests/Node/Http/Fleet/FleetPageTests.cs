@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Analytics.Actors.Core.Charging;
+using Analytics.Actors.Charging;
 using Analytics.Actors.Tests.Tidy;
 
 namespace Analytics.Actors.Tests.Node.Http.Fleet;

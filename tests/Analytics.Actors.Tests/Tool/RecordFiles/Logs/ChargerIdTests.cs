@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Charging.Logs;
+using Analytics.Actors.Charging.Logs;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Tracing;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Analytics.Actors.Core.Charging.Logs;
+using Analytics.Actors.Charging.Logs;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tests.Core.Pipeline;

@@ -4,7 +4,7 @@ using Analytics.Actors.Core.Times;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Tracing;
-using Analytics.Actors.Tests.Core.Charging.Reliability;
+using Analytics.Actors.Tests.Charging.Reliability;
 using Analytics.Actors.Tests.Core.Pipeline;
 using Analytics.Actors.Tests.Kafka;
 using Analytics.Actors.Tests.Tidy;
