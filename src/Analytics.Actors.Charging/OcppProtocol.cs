@@ -4,15 +4,15 @@ using Analytics.Actors.Charging.Reliability;
 using Analytics.Actors.Charging.Uptime;
 using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Configuration;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Json;
-using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Devices;
+using Analytics.Actors.Engine.Outputs;
+using Analytics.Actors.Engine.Progress;
+using Analytics.Actors.Engine.Routing;
 
 namespace Analytics.Actors.Charging;
 

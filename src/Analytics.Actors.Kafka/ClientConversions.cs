@@ -4,7 +4,7 @@ using CorePartition = Analytics.Actors.Core.TopicPartition;
 
 namespace Analytics.Actors.Kafka;
 
-/// <summary>Converts between Core's types and those of Confluent.Kafka, and creates consumers.</summary>
+/// <summary>Converts between the engine's types and those of Confluent.Kafka, and creates consumers.</summary>
 internal static class ClientConversions
 {
     public static TopicPartition ToClient(this CorePartition partition) => new(partition.Topic, partition.Partition);

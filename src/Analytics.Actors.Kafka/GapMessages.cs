@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Positions;
+using Analytics.Actors.Engine.Positions;
 
 namespace Analytics.Actors.Kafka;
 

@@ -2,7 +2,7 @@ using System.Text;
 using Analytics.Actors.Core.Records;
 using Confluent.Kafka;
 using CorePartition = Analytics.Actors.Core.TopicPartition;
-using Header = Analytics.Actors.Core.Outputs.Header;
+using Header = Analytics.Actors.Engine.Outputs.Header;
 
 namespace Analytics.Actors.Kafka;
 

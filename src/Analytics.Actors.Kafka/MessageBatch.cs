@@ -4,8 +4,8 @@ using System.Text;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Kafka.Schemas;
 using Confluent.Kafka;
-using TopicPartition = Analytics.Actors.Core.TopicPartition;
 using static Analytics.Actors.Kafka.KafkaNative;
+using TopicPartition = Analytics.Actors.Core.TopicPartition;
 
 namespace Analytics.Actors.Kafka;
 
@@ -19,11 +19,11 @@ internal sealed unsafe class MessageBatch : IDisposable
 
     private const int TopicCharsMax = 256;
 
-    private static readonly byte[] OriginHeader = Encoding.UTF8.GetBytes(Core.Outputs.Header.Origin + '\0');
-    private static readonly byte[] WarmHeader = Encoding.UTF8.GetBytes(Core.Outputs.Header.Warm + '\0');
-    private static readonly byte[] RecomputedHeader = Encoding.UTF8.GetBytes(Core.Outputs.Header.Recomputed + '\0');
-    private static readonly byte[] TraceHeader = Encoding.UTF8.GetBytes(Core.Outputs.Header.TraceParent + '\0');
-    private static readonly byte[] TraceStateHeader = Encoding.UTF8.GetBytes(Core.Outputs.Header.TraceState + '\0');
+    private static readonly byte[] OriginHeader = Encoding.UTF8.GetBytes(Engine.Outputs.Header.Origin + '\0');
+    private static readonly byte[] WarmHeader = Encoding.UTF8.GetBytes(Engine.Outputs.Header.Warm + '\0');
+    private static readonly byte[] RecomputedHeader = Encoding.UTF8.GetBytes(Engine.Outputs.Header.Recomputed + '\0');
+    private static readonly byte[] TraceHeader = Encoding.UTF8.GetBytes(Engine.Outputs.Header.TraceParent + '\0');
+    private static readonly byte[] TraceStateHeader = Encoding.UTF8.GetBytes(Engine.Outputs.Header.TraceState + '\0');
 
     // Confluent's serializers can put the schema id into these headers instead of in front of the bytes.
     private static readonly byte[] ValueSchemaHeader = [.. "__value_schema_id\0"u8], KeySchemaHeader = [.. "__key_schema_id\0"u8];
@@ -200,8 +200,8 @@ internal sealed unsafe class MessageBatch : IDisposable
             new ReadOnlySpan<byte>(message->Key, (int)message->KeyLength), message->Key != null,
             hasHeaders ? HeaderOf(headers, OriginHeader) : null, hasHeaders && wantsTraces ? TraceOf(headers) : null);
         if (!hasHeaders) return;
-        var isWarm = Core.Outputs.Header.IsTrue(BytesOf(headers, WarmHeader));
-        var isRecomputed = Core.Outputs.Header.IsTrue(BytesOf(headers, RecomputedHeader));
+        var isWarm = Engine.Outputs.Header.IsTrue(BytesOf(headers, WarmHeader));
+        var isRecomputed = Engine.Outputs.Header.IsTrue(BytesOf(headers, RecomputedHeader));
         if (isWarm || isRecomputed) run.MarkLast(isWarm, isRecomputed);
         var value = WithSchemaId(headers, ValueSchemaHeader, new ReadOnlySpan<byte>(message->Value, (int)message->ValueLength));
         var key = WithSchemaId(headers, KeySchemaHeader, new ReadOnlySpan<byte>(message->Key, (int)message->KeyLength));
@@ -209,7 +209,7 @@ internal sealed unsafe class MessageBatch : IDisposable
     }
 
     private static string? TraceOf(IntPtr headers) =>
-        HeaderOf(headers, TraceHeader) is { } parent ? Core.Outputs.Header.JoinTrace(parent, HeaderOf(headers, TraceStateHeader)) : null;
+        HeaderOf(headers, TraceHeader) is { } parent ? Engine.Outputs.Header.JoinTrace(parent, HeaderOf(headers, TraceStateHeader)) : null;
 
     // Moves the schema id from its header in front of the bytes, so that a dead letter can be decoded later. JSON needs no schema.
     private static byte[]? WithSchemaId(IntPtr headers, byte[] header, ReadOnlySpan<byte> bytes)

@@ -1,5 +1,5 @@
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Positions;
+using Analytics.Actors.Engine.Positions;
 using Analytics.Actors.Kafka.Lookups;
 using Confluent.Kafka;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;

@@ -1,6 +1,6 @@
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Positions;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Positions;
 using Analytics.Actors.Kafka.Lookups;
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;

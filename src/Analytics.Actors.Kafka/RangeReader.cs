@@ -126,7 +126,7 @@ internal sealed class RangeReader : IDisposable
         RecordHeader[] headers = message.Headers is { Count: > 0 } all ? [.. all.Select(header => new RecordHeader(header.Key, header.GetValueBytes()))] : [];
         var timestamp = message.Timestamp.Type == TimestampType.NotAvailable ? -1 : message.Timestamp.UnixTimestampMs;
         var key = message.Key is null ? default(ReadOnlyMemory<byte>?) : message.Key;
-        var origin = FetchedRecord.Find(headers, Core.Outputs.Header.Origin);
+        var origin = FetchedRecord.Find(headers, Engine.Outputs.Header.Origin);
         var record = new LogRecord(partition, result.Offset.Value, timestamp, message.Value ?? [], key, origin, HasValue: message.Value is not null);
         return new FetchedRecord(record, headers);
     }

@@ -1,10 +1,10 @@
 using System.Security.Cryptography;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Cluster;
+using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Storage.Failover;
 
 namespace Analytics.Actors.Storage;

@@ -1,8 +1,8 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Cluster;
+using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Storage.ChangeLog;
 using Analytics.Actors.Storage.DeadLetters;
 using Analytics.Actors.Storage.Failover;

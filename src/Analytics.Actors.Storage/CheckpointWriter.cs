@@ -1,5 +1,5 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Storage.ChangeLog;
 using Analytics.Actors.Storage.DeadLetters;
 using Analytics.Actors.Storage.Patches;

@@ -1,6 +1,6 @@
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Cluster;
 
 namespace Analytics.Actors.Storage;
 

@@ -1,8 +1,8 @@
 using System.Runtime.InteropServices;
 using System.Text;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Records.Binary;
+using Analytics.Actors.Engine.Checkpoints;
 
 namespace Analytics.Actors.Storage;
 

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Routing;
 
 namespace Analytics.Actors.Storage;
 

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Engine.Checkpoints;
 
 namespace Analytics.Actors.Storage;
 

@@ -1,6 +1,6 @@
 using System.Text;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Storage.Patches;
 
 namespace Analytics.Actors.Storage;

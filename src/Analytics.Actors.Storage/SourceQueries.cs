@@ -1,5 +1,5 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Engine.Checkpoints;
 
 namespace Analytics.Actors.Storage;
 

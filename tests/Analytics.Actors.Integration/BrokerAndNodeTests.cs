@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text.Json;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Records.Binary;
+using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Storage.Sqlite;
 using Analytics.Actors.Tests;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Analytics.Actors.Core.Fetching;
+using Analytics.Actors.Engine.Fetching;
 
 namespace Analytics.Actors.Simulation;
 

@@ -1,7 +1,6 @@
 using System.Globalization;
 using Analytics.Actors.Charging.Metering;
 using Analytics.Actors.Charging.Ocpp;
-using Analytics.Actors.Core;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Devices;

@@ -1,13 +1,13 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Records.Timestamps;
-using Analytics.Actors.Core.Routing;
-using Analytics.Actors.Core.Sources;
 using Analytics.Actors.Core.Windows.Devices;
+using Analytics.Actors.Engine.Outputs;
+using Analytics.Actors.Engine.Progress;
+using Analytics.Actors.Engine.Routing;
+using Analytics.Actors.Engine.Sources;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Charging.Reliability;

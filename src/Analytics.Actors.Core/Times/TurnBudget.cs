@@ -1,6 +1,6 @@
 namespace Analytics.Actors.Core.Times;
 
-/// <summary>Measures the work of an executor. The host implements it, because Core reads no clock.</summary>
+/// <summary>Measures the work of an executor. The host implements it, because the engine reads no clock.</summary>
 internal interface IWorkMeter
 {
     /// <summary>Counts a finished step, such as an applied station event or a fired timer, as progress. Returns the cost of that step.</summary>

@@ -1,6 +1,6 @@
 using System.Diagnostics;
-using Analytics.Actors.Core.Positions;
 using Analytics.Actors.Core.Records.Timestamps;
+using Analytics.Actors.Engine.Positions;
 using Confluent.Kafka;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
 

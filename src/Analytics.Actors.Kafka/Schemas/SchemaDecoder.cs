@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Transforms;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Routing;
 using Confluent.SchemaRegistry;
 using Google.Protobuf;
 

@@ -1,12 +1,12 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text;
-using Analytics.Actors.Core.Transactions;
+using Analytics.Actors.Engine.Transactions;
 using Analytics.Actors.Kafka.Lookups;
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
 using CorePartition = Analytics.Actors.Core.TopicPartition;
-using Header = Analytics.Actors.Core.Outputs.Header;
+using Header = Analytics.Actors.Engine.Outputs.Header;
 
 namespace Analytics.Actors.Kafka.Transactions;
 

@@ -1,9 +1,9 @@
 using Akka.Hosting;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Modules.Services;

@@ -1,7 +1,7 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting.Loop;

@@ -1,7 +1,7 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.History;
 using Analytics.Actors.Node.Hosting.Administration;

@@ -1,10 +1,10 @@
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Cluster;
-using Analytics.Actors.Core.Fetching;
-using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Replays;
-using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Cluster;
+using Analytics.Actors.Engine.Fetching;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Replays;
+using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Schemas;
 using Analytics.Actors.Kafka.Transactions;

@@ -1,8 +1,8 @@
 using System.Globalization;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Nodes;
-using Analytics.Actors.Core.Routing;
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Routing;
+using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
 

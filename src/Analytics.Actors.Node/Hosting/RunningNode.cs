@@ -1,5 +1,5 @@
-using Analytics.Actors.Core.Nodes;
-using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.History;
 using Analytics.Actors.Node.Hosting.Administration;

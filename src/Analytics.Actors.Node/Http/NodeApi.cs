@@ -1,10 +1,10 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Cluster;
+using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Diagnostics;

@@ -2,9 +2,9 @@ using System.Net;
 using Akka.Actor;
 using Akka.Cluster;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Node.LogEvents;
 using Microsoft.Extensions.Logging;
 

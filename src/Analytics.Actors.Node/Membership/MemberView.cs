@@ -3,7 +3,7 @@ using Akka.Cluster;
 namespace Analytics.Actors.Node.Membership;
 
 /// <summary>A cluster member as this node sees it, in Akka's terms.</summary>
-/// <param name="Address">See <see cref="Core.Cluster.MemberEntry.Address"/>.</param>
+/// <param name="Address">See <see cref="Engine.Cluster.MemberEntry.Address"/>.</param>
 /// <param name="Status">One of joining, up, leaving, exiting and down.</param>
 /// <param name="IsReachable">Whether the failure detector considers the member reachable.</param>
 /// <param name="IsLeader">Whether the member is the leader, which admits and removes members.</param>

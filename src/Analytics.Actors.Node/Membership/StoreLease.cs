@@ -3,8 +3,8 @@ using Akka.Actor.Setup;
 using Akka.Coordination;
 using Akka.Hosting;
 using Akka.Hosting.Coordination;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Cluster;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Cluster;
 
 namespace Analytics.Actors.Node.Membership;
 

@@ -1,5 +1,5 @@
 using System.Diagnostics.Metrics;
-using Analytics.Actors.Core.Forecasts;
+using Analytics.Actors.Engine.Forecasts;
 
 namespace Analytics.Actors.Node.Metrics;
 

@@ -1,5 +1,5 @@
 using System.Diagnostics.Metrics;
-using Analytics.Actors.Core.Suspensions;
+using Analytics.Actors.Engine.Suspensions;
 
 namespace Analytics.Actors.Node.Metrics;
 

@@ -3,7 +3,7 @@ using System.Diagnostics.Metrics;
 using System.Runtime.CompilerServices;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Positions;
+using Analytics.Actors.Engine.Positions;
 
 namespace Analytics.Actors.Node.Metrics;
 

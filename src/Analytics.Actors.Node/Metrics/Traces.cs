@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Engine.Outputs;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
 
 namespace Analytics.Actors.Node.Metrics;

@@ -10,7 +10,7 @@ namespace Analytics.Actors.Node.Offline;
 internal interface IOfflineObserver
 {
     /// <summary>Handles one attempt at a module call, usually with <see cref="OfflineModules.Run"/>.</summary>
-    /// <returns>The outcome, or null if the observer supplies it later with <see cref="Core.Nodes.VirtualTimeNode.Return"/>.</returns>
+    /// <returns>The outcome, or null if the observer supplies it later with <see cref="Engine.Nodes.VirtualTimeNode.Return"/>.</returns>
     CallOutcome? OnCall(OfflineRunner runner, ModuleCall call);
 
     /// <summary>Receives an event of a shard, such as an applied station event, an upload or a dead letter.</summary>

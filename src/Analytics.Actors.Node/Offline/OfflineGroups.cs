@@ -1,6 +1,6 @@
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Nodes;
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Node.Workers;
 
 namespace Analytics.Actors.Node.Offline;

@@ -1,9 +1,9 @@
 using System.Globalization;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Engine.Outputs;
 
 namespace Analytics.Actors.Node.Offline;
 

@@ -1,6 +1,6 @@
 using System.Text;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Embedded;
 using Analytics.Actors.Node.Configuration;

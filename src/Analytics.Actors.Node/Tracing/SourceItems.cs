@@ -1,6 +1,6 @@
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Kafka;
 
 namespace Analytics.Actors.Node.Tracing;

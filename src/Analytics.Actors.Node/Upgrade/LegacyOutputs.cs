@@ -1,8 +1,8 @@
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Engine.Outputs;
+using Analytics.Actors.Engine.Routing;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Node.Upgrade;

@@ -1,9 +1,9 @@
 using System.Text;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Positions;
-using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Positions;
+using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Kafka;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
 

@@ -1,5 +1,5 @@
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Routing;
 
 namespace Analytics.Actors.Node.Upgrade;
 

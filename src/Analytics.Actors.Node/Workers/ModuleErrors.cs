@@ -37,8 +37,8 @@ internal static class ModuleErrors
     {
         foreach (var frame in new StackTrace(failure, fNeedFileInfo: true).GetFrames())
         {
-            var code = frame.GetMethod()?.Module.Assembly;
-            if (frame.GetFileName() is { } file && code != typeof(IModule).Assembly && code != typeof(ModuleErrors).Assembly)
+            var isProduct = ProductLibraries.Contains(frame.GetMethod()?.Module.Assembly.GetName().Name);
+            if (frame.GetFileName() is { } file && !isProduct)
                 return $" ({Path.GetFileName(file)}:{frame.GetFileLineNumber()})";
         }
 

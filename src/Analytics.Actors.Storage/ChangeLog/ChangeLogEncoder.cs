@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.IO.Compression;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Records.Binary;
+using Analytics.Actors.Engine.Checkpoints;
 
 namespace Analytics.Actors.Storage.ChangeLog;
 

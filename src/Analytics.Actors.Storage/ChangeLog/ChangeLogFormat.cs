@@ -1,7 +1,7 @@
 using System.IO.Compression;
 using System.Text;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Engine.Checkpoints;
 
 namespace Analytics.Actors.Storage.ChangeLog;
 

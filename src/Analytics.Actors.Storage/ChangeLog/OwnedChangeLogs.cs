@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Engine.Checkpoints;
 
 namespace Analytics.Actors.Storage.ChangeLog;
 

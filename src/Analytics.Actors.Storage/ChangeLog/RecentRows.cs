@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Engine.Checkpoints;
 
 namespace Analytics.Actors.Storage.ChangeLog;
 

@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Engine.Checkpoints;
 using Npgsql;
 
 namespace Analytics.Actors.Storage.PostgreSql;

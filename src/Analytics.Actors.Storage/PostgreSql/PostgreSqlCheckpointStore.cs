@@ -1,6 +1,6 @@
 using System.Data;
 using System.Net.Sockets;
-using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Storage.ChangeLog;
 using Npgsql;
 

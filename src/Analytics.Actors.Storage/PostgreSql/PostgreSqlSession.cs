@@ -3,7 +3,7 @@ using System.Collections.Concurrent;
 using System.Data;
 using System.Text;
 using System.Text.RegularExpressions;
-using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Engine.Checkpoints;
 using Npgsql;
 
 namespace Analytics.Actors.Storage.PostgreSql;

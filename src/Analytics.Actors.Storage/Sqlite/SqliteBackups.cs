@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Engine.Checkpoints;
 using Microsoft.Data.Sqlite;
 using SQLitePCL;
 

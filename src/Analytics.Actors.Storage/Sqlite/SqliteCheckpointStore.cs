@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Engine.Checkpoints;
 using Microsoft.Data.Sqlite;
 using SQLitePCL;
 

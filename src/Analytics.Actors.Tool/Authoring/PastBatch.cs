@@ -49,7 +49,7 @@ internal sealed record PastBatch(string Id, long TimeMs)
             var outputs = await log.RangesAsync([module.OutputTopic], cancellation).ConfigureAwait(false);
             using var uploads = KafkaLog.Reader(
                 target, outputs.Count == 0 ? [] : [outputs[Murmur2.Partition(id, outputs.Count)]], cancellation);
-            return uploads.TakeAll().Where(fetched => fetched.Header(Core.Outputs.Header.Batch) == id)
+            return uploads.TakeAll().Where(fetched => fetched.Header(Engine.Outputs.Header.Batch) == id)
                 .Select(fetched => RecomputedUpload.Read(fetched.Record.Value.Span)).FirstOrDefault() is { } upload
                 ? new PastBatch(id, upload.TimeMs) { IsFoundByTime = true }
                 : throw Refused(

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Cluster;
+using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Node.Http;
 using Analytics.Actors.Node.Http.Monitoring;
 using Analytics.Actors.Tool.Demo.Verification;

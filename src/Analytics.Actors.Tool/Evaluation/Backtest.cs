@@ -1,9 +1,9 @@
 using System.Collections.Frozen;
 using System.Text.Json;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Engine.Forecasts;
 using Analytics.Actors.Node.Offline;
 
 namespace Analytics.Actors.Tool.Evaluation;

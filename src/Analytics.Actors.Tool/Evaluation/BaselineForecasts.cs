@@ -1,5 +1,5 @@
-using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Windows.Grids;
+using Analytics.Actors.Engine.Forecasts;
 
 namespace Analytics.Actors.Tool.Evaluation;
 

@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Forecasts;
+using Analytics.Actors.Engine.Forecasts;
 
 namespace Analytics.Actors.Tool.Evaluation;
 

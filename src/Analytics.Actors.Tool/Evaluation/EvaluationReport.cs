@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text;
 using Analytics.Actors.Core.Configuration;
-using Analytics.Actors.Core.Forecasts;
+using Analytics.Actors.Engine.Forecasts;
 using Analytics.Actors.Node.Offline;
 
 namespace Analytics.Actors.Tool.Evaluation;

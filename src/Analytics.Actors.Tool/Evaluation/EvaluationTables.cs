@@ -1,6 +1,6 @@
 using System.Globalization;
 using Analytics.Actors.Core.Configuration;
-using Analytics.Actors.Core.Forecasts;
+using Analytics.Actors.Engine.Forecasts;
 using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Tool.Evaluation;

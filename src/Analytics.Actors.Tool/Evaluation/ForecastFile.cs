@@ -1,6 +1,6 @@
 using System.Globalization;
-using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Times;
+using Analytics.Actors.Engine.Forecasts;
 using Analytics.Actors.Node.Configuration;
 
 namespace Analytics.Actors.Tool.Evaluation;

@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using Analytics.Actors.Core.Forecasts;
+using Analytics.Actors.Engine.Forecasts;
 
 namespace Analytics.Actors.Tool.Evaluation;
 

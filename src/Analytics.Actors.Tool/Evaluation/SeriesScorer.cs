@@ -1,7 +1,7 @@
-using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows.Grids;
+using Analytics.Actors.Engine.Forecasts;
 using Analytics.Actors.Node.Offline;
 
 namespace Analytics.Actors.Tool.Evaluation;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Analytics.Actors.Core.Forecasts;
+using Analytics.Actors.Engine.Forecasts;
 using static Analytics.Actors.Tool.Evaluation.EvaluationTables;
 
 namespace Analytics.Actors.Tool.Evaluation;

@@ -1,8 +1,8 @@
-using Analytics.Actors.Core.Handlers;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Stations;
+using Analytics.Actors.Engine.Handlers;
+using Analytics.Actors.Engine.Stations;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Node.Workers;

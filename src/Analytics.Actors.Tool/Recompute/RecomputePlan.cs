@@ -1,6 +1,6 @@
 using System.Collections;
 using System.Globalization;
-using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Kafka;
 
 namespace Analytics.Actors.Tool.Recompute;

@@ -2,8 +2,8 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Node.History.Feed;
 using Analytics.Actors.Tool.Terminal;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Text;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Transactions;
+using Analytics.Actors.Engine.Transactions;
 using Analytics.Actors.Integration.Faults;
 using Analytics.Actors.Integration.Kafka;
 using Analytics.Actors.Integration.Support;

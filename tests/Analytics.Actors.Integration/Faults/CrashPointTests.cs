@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Storage;
 using Analytics.Actors.Storage.PostgreSql;

@@ -1,6 +1,6 @@
 using System.Net.NetworkInformation;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Storage.PostgreSql;
 using Analytics.Actors.Storage.Sqlite;

@@ -1,8 +1,8 @@
 using System.Text.Json;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Records.Binary;
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tool.Demo.Verification;

@@ -1,8 +1,8 @@
 using System.Text;
 using Analytics.Actors.Charging;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Embedded;
 using Analytics.Actors.Node.Configuration;

@@ -1,7 +1,7 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Records.Timestamps;
-using Analytics.Actors.Core.Shards;
-using Analytics.Actors.Core.Sources;
+using Analytics.Actors.Engine.Shards;
+using Analytics.Actors.Engine.Sources;
 
 namespace Analytics.Actors.Simulation;
 

@@ -1,9 +1,9 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Nodes;
-using Analytics.Actors.Core.Outputs;
-using Analytics.Actors.Core.Shards;
-using Analytics.Actors.Core.Sources;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Outputs;
+using Analytics.Actors.Engine.Shards;
+using Analytics.Actors.Engine.Sources;
 
 namespace Analytics.Actors.Simulation;
 

@@ -1,6 +1,6 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Progress;
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Engine.Progress;
+using Analytics.Actors.Engine.Shards;
 
 namespace Analytics.Actors.Simulation;
 

@@ -1,5 +1,5 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Engine.Outputs;
 
 namespace Analytics.Actors.Simulation;
 

@@ -1,11 +1,11 @@
 using System.Globalization;
 using System.Text.Json;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Windows;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Outputs;
 
 namespace Analytics.Actors.Simulation;
 

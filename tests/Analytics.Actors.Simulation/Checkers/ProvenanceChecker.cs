@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Text.Json;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Outputs;
+using Analytics.Actors.Engine.Routing;
 
 namespace Analytics.Actors.Simulation;
 

@@ -1,6 +1,6 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Records.Binary;
+using Analytics.Actors.Engine.Checkpoints;
 
 namespace Analytics.Actors.Simulation;
 

@@ -54,7 +54,7 @@ internal static class SourceRecords
             if (topic == Workload.Meters && station is not null)
                 stationEvent.Batches.Add(
                     new BatchReference { Module = Workload.Span,
-                        BatchId = Core.Routing.EventWindow.BatchId(topic, record.TimestampMs - (record.TimestampMs % SpanMs)) });
+                        BatchId = Engine.Routing.EventWindow.BatchId(topic, record.TimestampMs - (record.TimestampMs % SpanMs)) });
             own.Events.Add(stationEvent);
         }
 
@@ -70,7 +70,7 @@ internal static class SourceRecords
         var modules = Workload.ModulesOf(topic, version);
         foreach (var module in modules) own.Batches.Add(new BatchReference { Module = module, BatchId = batchId, Home = announced.Stations.Count == 1 });
         var isHome = modules.Count > 0 && announced.Stations.Count > 1 && Murmur2.Partition(batchId, shards) == shard;
-        var isSpans = topic == Workload.Meters && announced.Stations.Count > 0 && Core.Routing.EventWindow.ShardOf(topic, Workload.Span, shards) == shard;
+        var isSpans = topic == Workload.Meters && announced.Stations.Count > 0 && Engine.Routing.EventWindow.ShardOf(topic, Workload.Span, shards) == shard;
         if (isHome) announced.Modules.AddRange(modules);
         return (own, isHome || isSpans ? announced : null);
     }

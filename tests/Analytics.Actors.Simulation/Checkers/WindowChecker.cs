@@ -1,6 +1,6 @@
 using System.Text.Json;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Engine.Outputs;
 
 namespace Analytics.Actors.Simulation;
 

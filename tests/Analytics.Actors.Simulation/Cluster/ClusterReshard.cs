@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Engine.Nodes;
 
 namespace Analytics.Actors.Simulation;
 

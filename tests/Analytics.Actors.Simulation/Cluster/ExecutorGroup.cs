@@ -1,7 +1,7 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Nodes;
-using Analytics.Actors.Core.Progress;
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Progress;
+using Analytics.Actors.Engine.Shards;
 
 namespace Analytics.Actors.Simulation;
 
@@ -86,7 +86,7 @@ internal sealed class ExecutorGroup
         MessageArrived arrived => new ShardId(arrived.Message.To),
         CallReturned returned => returned.Call.Shard,
         CallReleased released => released.Call.Shard,
-        CallsReplayed => Core.Replays.ReplayUploads.Owner,
+        CallsReplayed => Engine.Replays.ReplayUploads.Owner,
         CallDoubted doubted => doubted.Call.Shard,
         EvidenceCounted counted => counted.Shard,
         OutputsSent sent => sent.Shard,

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Engine.Nodes;
 
 namespace Analytics.Actors.Simulation;
 

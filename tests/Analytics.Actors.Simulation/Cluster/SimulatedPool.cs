@@ -1,7 +1,7 @@
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Nodes;
-using Analytics.Actors.Core.Stations;
-using Analytics.Actors.Core.Suspensions;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Stations;
+using Analytics.Actors.Engine.Suspensions;
 
 namespace Analytics.Actors.Simulation;
 

@@ -1,13 +1,13 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Fetching;
-using Analytics.Actors.Core.Fetching.Merging;
-using Analytics.Actors.Core.Nodes;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Routing;
-using Analytics.Actors.Core.Shards;
-using Analytics.Actors.Core.Shards.Outages;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Fetching;
+using Analytics.Actors.Engine.Fetching.Merging;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Outputs;
+using Analytics.Actors.Engine.Routing;
+using Analytics.Actors.Engine.Shards;
+using Analytics.Actors.Engine.Shards.Outages;
 
 namespace Analytics.Actors.Simulation;
 

@@ -167,12 +167,12 @@ internal sealed class Disturbances(Cluster cluster)
         var shard = new Core.ShardId(Core.Records.Binary.Murmur2.Partition(station, cluster.Settings.ShardCount));
         var owner = cluster.Alive.FirstOrDefault(process => !process.IsFrozen && process.Executors.Find(shard) is not null);
         if (owner?.Executors.Find(shard) is not { } found) return;
-        var command = new Core.Nodes.StationCommandIssued(
-            ++commandCount, shard, found.Epoch, station, (Core.Outputs.StationCommand)World.Random.Next(1, 4), "sim");
+        var command = new Engine.Nodes.StationCommandIssued(
+            ++commandCount, shard, found.Epoch, station, (Engine.Outputs.StationCommand)World.Random.Next(1, 4), "sim");
         World.Note($"{owner.Name} is told to {command.Command} {station}, order {command.Number}");
         // The resets draw no random number, so every other fault of a seed stays the same.
-        var resets = cluster.Settings.Pipeline.Modules.Keys.Where(module => Workload.HasState(module) && command.Command == Core.Outputs.StationCommand.Resume)
-            .Select(module => command with { Number = ++commandCount, Command = Core.Outputs.StationCommand.ResetState, Module = module }).ToList();
+        var resets = cluster.Settings.Pipeline.Modules.Keys.Where(module => Workload.HasState(module) && command.Command == Engine.Outputs.StationCommand.Resume)
+            .Select(module => command with { Number = ++commandCount, Command = Engine.Outputs.StationCommand.ResetState, Module = module }).ToList();
         World.After(World.Between(0, 300), () => resets.Append(command).ToList().ForEach(one => owner.Handle(one)));
     }
 

@@ -1,10 +1,10 @@
 using System.Text;
 using Analytics.Actors.Charging;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Forecasts;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Engine.Forecasts;
+using Analytics.Actors.Engine.Outputs;
+using Analytics.Actors.Engine.Shards;
 
 namespace Analytics.Actors.Simulation;
 

@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Forecasts;
+using Analytics.Actors.Engine.Forecasts;
 using static Analytics.Actors.Simulation.ForecastWorkload;
 
 namespace Analytics.Actors.Simulation;

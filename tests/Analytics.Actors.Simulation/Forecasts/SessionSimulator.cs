@@ -3,10 +3,10 @@ using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Charging;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Engine.Forecasts;
+using Analytics.Actors.Engine.Outputs;
 
 namespace Analytics.Actors.Simulation;
 

@@ -1,7 +1,7 @@
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Handlers;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Handlers;
 
 namespace Analytics.Actors.Simulation;
 

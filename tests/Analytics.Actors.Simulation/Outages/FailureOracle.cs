@@ -1,7 +1,7 @@
 using System.Text.Json;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Outputs;
 
 namespace Analytics.Actors.Simulation;
 

@@ -1,9 +1,9 @@
 using System.Text;
 using System.Text.Json;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Nodes;
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Shards;
 
 namespace Analytics.Actors.Simulation;
 

@@ -1,6 +1,6 @@
-using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Shards;
 
 namespace Analytics.Actors.Simulation;
 

@@ -1,5 +1,5 @@
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Engine.Nodes;
 
 namespace Analytics.Actors.Simulation;
 

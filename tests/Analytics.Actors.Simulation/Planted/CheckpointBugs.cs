@@ -1,7 +1,7 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Nodes;
 using Google.Protobuf;
 using static Analytics.Actors.Simulation.PlantedBugs;
 

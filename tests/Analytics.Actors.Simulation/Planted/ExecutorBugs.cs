@@ -1,5 +1,5 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Fetching;
+using Analytics.Actors.Engine.Fetching;
 
 namespace Analytics.Actors.Simulation;
 

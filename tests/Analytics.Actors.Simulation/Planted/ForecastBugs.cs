@@ -1,6 +1,6 @@
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Shards;
 using Google.Protobuf;
 using static Analytics.Actors.Simulation.PlantedBugs;
 

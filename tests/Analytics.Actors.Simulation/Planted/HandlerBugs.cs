@@ -1,9 +1,9 @@
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Handlers;
-using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Handlers;
+using Analytics.Actors.Engine.Nodes;
 using Google.Protobuf;
 using static Analytics.Actors.Simulation.PlantedBugs;
 

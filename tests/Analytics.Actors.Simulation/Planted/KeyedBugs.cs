@@ -1,8 +1,8 @@
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records.Binary;
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Shards;
 using Google.Protobuf;
 using static Analytics.Actors.Simulation.PlantedBugs;
 

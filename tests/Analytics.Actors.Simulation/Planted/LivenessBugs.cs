@@ -1,6 +1,6 @@
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Nodes;
 using static Analytics.Actors.Simulation.PlantedBugs;
 
 namespace Analytics.Actors.Simulation;

@@ -1,10 +1,10 @@
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Shards;
-using Analytics.Actors.Core.Shards.Outages;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Shards;
+using Analytics.Actors.Engine.Shards.Outages;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Simulation;

@@ -1,7 +1,7 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Nodes;
-using Analytics.Actors.Core.Outputs;
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Outputs;
+using Analytics.Actors.Engine.Shards;
 using static Analytics.Actors.Simulation.PlantedBugs;
 
 namespace Analytics.Actors.Simulation;

@@ -1,7 +1,7 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Fetching;
-using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Fetching;
+using Analytics.Actors.Engine.Nodes;
 
 namespace Analytics.Actors.Simulation;
 

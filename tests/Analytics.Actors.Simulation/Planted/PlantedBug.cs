@@ -1,9 +1,9 @@
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Fetching;
-using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Routing;
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Fetching;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Routing;
+using Analytics.Actors.Engine.Shards;
 
 namespace Analytics.Actors.Simulation;
 

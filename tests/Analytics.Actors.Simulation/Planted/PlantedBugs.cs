@@ -1,10 +1,10 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Fetching;
-using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Binary;
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Fetching;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Shards;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Simulation;

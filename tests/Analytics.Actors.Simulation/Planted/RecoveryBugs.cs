@@ -1,8 +1,8 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Fetching;
-using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Fetching;
+using Analytics.Actors.Engine.Nodes;
 using static Analytics.Actors.Simulation.PlantedBugs;
 
 namespace Analytics.Actors.Simulation;

@@ -1,5 +1,5 @@
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Nodes;
 using static Analytics.Actors.Simulation.PlantedBugs;
 
 namespace Analytics.Actors.Simulation;

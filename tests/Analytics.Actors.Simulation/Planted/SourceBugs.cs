@@ -1,8 +1,8 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Fetching;
-using Analytics.Actors.Core.Nodes;
-using Analytics.Actors.Core.Sources;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Fetching;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Sources;
 
 namespace Analytics.Actors.Simulation;
 

@@ -1,6 +1,6 @@
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Engine.Shards;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Simulation;

@@ -3,11 +3,11 @@ using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Charging;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records.Binary;
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Shards;
 
 namespace Analytics.Actors.Simulation;
 

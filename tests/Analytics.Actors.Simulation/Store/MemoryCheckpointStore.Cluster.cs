@@ -1,5 +1,5 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Cluster;
+using Analytics.Actors.Engine.Cluster;
 
 namespace Analytics.Actors.Simulation;
 

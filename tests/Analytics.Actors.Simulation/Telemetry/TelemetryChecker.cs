@@ -1,12 +1,12 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Charging;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows.Samples;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Outputs;
 using static Analytics.Actors.Simulation.TelemetryPipeline;
 using static Analytics.Actors.Simulation.TelemetryWorkload;
 

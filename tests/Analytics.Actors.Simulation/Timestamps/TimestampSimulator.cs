@@ -1,6 +1,6 @@
 using System.Text;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Engine.Outputs;
 
 namespace Analytics.Actors.Simulation;
 

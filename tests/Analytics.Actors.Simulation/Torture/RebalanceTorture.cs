@@ -1,5 +1,5 @@
-using Analytics.Actors.Core.Fetching;
-using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Engine.Fetching;
+using Analytics.Actors.Engine.Routing;
 
 namespace Analytics.Actors.Simulation;
 

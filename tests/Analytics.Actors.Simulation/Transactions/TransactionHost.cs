@@ -1,8 +1,8 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Nodes;
-using Analytics.Actors.Core.Outputs;
-using Analytics.Actors.Core.Transactions;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Outputs;
+using Analytics.Actors.Engine.Transactions;
 
 namespace Analytics.Actors.Simulation;
 

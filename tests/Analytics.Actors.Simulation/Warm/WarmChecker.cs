@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Engine.Outputs;
 using static Analytics.Actors.Simulation.WarmWorkload;
 
 namespace Analytics.Actors.Simulation;

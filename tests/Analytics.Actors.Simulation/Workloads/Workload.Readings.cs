@@ -1,7 +1,7 @@
 using System.Globalization;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Engine.Routing;
 
 namespace Analytics.Actors.Simulation;
 

@@ -4,7 +4,7 @@ using Analytics.Actors.Charging;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Binary;
-using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Engine.Routing;
 
 namespace Analytics.Actors.Simulation;
 

@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Positions;
+using Analytics.Actors.Engine.Positions;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Tests.Tidy;
 

@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Authentication;
 using Analytics.Actors.Node.Configuration;

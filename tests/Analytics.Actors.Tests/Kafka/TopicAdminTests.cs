@@ -1,6 +1,6 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Positions;
+using Analytics.Actors.Engine.Positions;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Lookups;
 

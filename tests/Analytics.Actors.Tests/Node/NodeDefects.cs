@@ -1,13 +1,13 @@
 using System.Collections.Concurrent;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Node.Workers;
 using Analytics.Actors.Tests.Core.Pipeline;
 using Analytics.Actors.Tests.Kafka;
-using static Analytics.Actors.Tests.Core.SmallPipelines;
+using static Analytics.Actors.Tests.Engine.SmallPipelines;
 
 namespace Analytics.Actors.Tests.Node;
 

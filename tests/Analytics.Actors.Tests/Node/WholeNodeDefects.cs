@@ -1,7 +1,7 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Hosting.Loop;
-using Analytics.Actors.Tests.Core.Batches;
-using static Analytics.Actors.Tests.Core.SmallPipelines;
+using Analytics.Actors.Tests.Engine.Batches;
+using static Analytics.Actors.Tests.Engine.SmallPipelines;
 
 namespace Analytics.Actors.Tests.Node;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Records.Binary;
+using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Simulation;
 using Analytics.Actors.Tests.Core.Pipeline;
 

@@ -1,5 +1,5 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Simulation;
 
 namespace Analytics.Actors.Tests.Simulation;

@@ -1,6 +1,6 @@
 using System.Text;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Tests.Core.Records;
 
 namespace Analytics.Actors.Tests.Storage;

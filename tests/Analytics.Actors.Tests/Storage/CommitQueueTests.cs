@@ -1,8 +1,8 @@
 using System.Threading.Channels;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Storage;
-using static Analytics.Actors.Core.Checkpoints.CheckpointOutcome;
+using static Analytics.Actors.Engine.Checkpoints.CheckpointOutcome;
 
 namespace Analytics.Actors.Tests.Storage;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Engine.Checkpoints;
 
 namespace Analytics.Actors.Tests.Storage;
 

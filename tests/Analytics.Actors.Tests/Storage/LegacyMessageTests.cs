@@ -1,13 +1,13 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records.Binary;
-using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Node.Upgrade;
 using Analytics.Actors.Simulation;
-using Analytics.Actors.Tests.Core;
+using Analytics.Actors.Tests.Engine;
 using Google.Protobuf;
-using static Analytics.Actors.Tests.Core.SmallPipelines;
+using static Analytics.Actors.Tests.Engine.SmallPipelines;
 
 namespace Analytics.Actors.Tests.Storage;
 

@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Cluster;
+using Analytics.Actors.Engine.Cluster;
 
 namespace Analytics.Actors.Tests.Storage;
 

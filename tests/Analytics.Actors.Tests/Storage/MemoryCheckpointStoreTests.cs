@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Simulation;
 
 namespace Analytics.Actors.Tests.Storage;

@@ -1,7 +1,7 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Storage;
 
 namespace Analytics.Actors.Tests.Storage;

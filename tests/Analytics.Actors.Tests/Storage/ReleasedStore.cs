@@ -3,7 +3,7 @@ using System.Globalization;
 using System.IO.Compression;
 using System.Text;
 using System.Text.Json;
-using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.History.Journal;
 using Analytics.Actors.Storage;
@@ -56,7 +56,7 @@ internal sealed class ReleasedStore : IDisposable
     /// <summary>Sets the time of the last heartbeat of the release's nodes.</summary>
     public void NodesSeen(DateTimeOffset last) => Run($"UPDATE cluster_node SET seen_ms = {last.ToUnixTimeMilliseconds()}");
 
-    /// <summary>Returns a store, which is also a <see cref="Actors.Core.Cluster.IClusterStore"/> and an <see cref="IStoreAdministration"/>.</summary>
+    /// <summary>Returns a store, which is also a <see cref="Actors.Engine.Cluster.IClusterStore"/> and an <see cref="IStoreAdministration"/>.</summary>
     public ICheckpointStore Connect() =>
         file is null ? new PostgreSqlCheckpointStore(PostgreSqlAddress.Parse(address), PostgreSqlServer.Patient) : new SqliteCheckpointStore(file.Path);
 

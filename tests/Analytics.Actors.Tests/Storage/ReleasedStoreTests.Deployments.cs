@@ -1,5 +1,5 @@
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Node.Modules.Archives;
 using Analytics.Actors.Storage;
 using static Analytics.Actors.Tests.Storage.ReleasedStore;

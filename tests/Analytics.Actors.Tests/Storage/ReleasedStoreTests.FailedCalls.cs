@@ -1,10 +1,10 @@
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Nodes;
-using Analytics.Actors.Core.Replays;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Replays;
 using Analytics.Actors.Storage;
 using Analytics.Actors.Tests.Charging.Ocpp;
-using Analytics.Actors.Tests.Core;
+using Analytics.Actors.Tests.Engine;
 
 namespace Analytics.Actors.Tests.Storage;
 

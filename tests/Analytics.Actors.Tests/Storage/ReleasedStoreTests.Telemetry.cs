@@ -1,10 +1,10 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Tests.Charging.Ocpp;
-using Analytics.Actors.Tests.Core;
+using Analytics.Actors.Tests.Engine;
 using Analytics.Actors.Tests.Tidy;
 using static Analytics.Actors.Tests.Storage.ReleasedStore;
 

@@ -1,18 +1,18 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Nodes;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Binary;
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Outputs;
+using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Simulation;
 using Analytics.Actors.Storage;
 using Analytics.Actors.Storage.Sqlite;
-using Analytics.Actors.Tests.Core;
 using Analytics.Actors.Tests.Core.Pipeline;
-using static Analytics.Actors.Tests.Core.CoreNode;
-using static Analytics.Actors.Tests.Core.SmallPipelines;
+using Analytics.Actors.Tests.Engine;
+using static Analytics.Actors.Tests.Engine.CoreNode;
+using static Analytics.Actors.Tests.Engine.SmallPipelines;
 
 namespace Analytics.Actors.Tests.Storage;
 

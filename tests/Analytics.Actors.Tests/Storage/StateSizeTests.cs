@@ -1,9 +1,9 @@
 using System.Globalization;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Storage.Sqlite;
-using Analytics.Actors.Tests.Core;
+using Analytics.Actors.Tests.Engine;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Tests.Storage;

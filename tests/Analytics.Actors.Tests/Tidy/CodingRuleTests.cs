@@ -16,52 +16,55 @@ public partial class CodingRuleTests
     private static readonly (Regex Pattern, string Remedy)[] ImpureWords =
     [
         (Clock(), "time comes in with the message (nowMs); only hosts read a clock"),
-        (Threads(), "Core takes one message at a time on its caller's thread; what waits or runs beside belongs to the host"),
-        (InputOutput(), "Core does no I/O: give the host an effect to carry out"),
+        (Threads(), "the engine takes one message at a time on its caller's thread; what waits or runs beside belongs to the host"),
+        (InputOutput(), "the engine does no I/O: give the host an effect to carry out"),
         (Randomness(), "chance comes in with a seed in the settings, so that the same input gives the same state"),
     ];
+
+    private static readonly string[] Deterministic = ["Core", "Engine", "Charging"];
 
     // The exceptions to the list above, each with its reason.
     private static readonly (string File, string Word, string Why)[] Allowed =
     [
-        ("Checkpoints/ICheckpointStore.cs", "ValueTask", "the port that hosts implement: databases are waited for"),
-        ("Checkpoints/ICheckpointStore.cs", "IAsyncDisposable", "the same"),
-        ("Checkpoints/ICheckpointStore.cs", "async", "the one helper on that port"),
-        ("Checkpoints/ICheckpointStore.cs", "await", "the one helper on that port"),
-        ("Checkpoints/IDeadLetterStore.cs", "ValueTask", "the port that hosts implement: databases are waited for"),
-        ("Checkpoints/IDeadLetterStore.cs", "async", "the one helper on that port"),
-        ("Checkpoints/IDeadLetterStore.cs", "await", "the one helper on that port"),
-        ("Cluster/IClusterStore.cs", "ValueTask", "the port that hosts implement: databases are waited for"),
-        ("Cluster/IMembershipStore.cs", "ValueTask", "the port that hosts implement: databases are waited for"),
-        ("Checkpoints/IConfigurationStore.cs", "ValueTask", "the port that hosts implement: databases are waited for"),
-        ("Checkpoints/ISchemaVerdictStore.cs", "ValueTask", "the port that hosts implement: databases are waited for"),
-        ("Checkpoints/IShardRows.cs", "ValueTask", "the port that hosts implement: databases are waited for"),
-        ("Modules/IModule.cs", "ValueTask", "modules run in the host's pool and may wait"),
-        ("Modules/IBatchHandler.cs", "ValueTask", "the interface that users implement: a batch handler may do I/O"),
-        ("Modules/VectorizedModule.cs", "ValueTask", "the base class that users derive from: a module may do I/O"),
-        ("Modules/VectorizedModule.cs", "async", "the base class awaits the user's code, on a thread of the host"),
-        ("Modules/VectorizedModule.cs", "await", "the same"),
-        ("Records/Binary/BufferPool.cs", "Lock", "hosts read on one thread and apply on another: buffers go to and fro between them"),
-        ("Records/Binary/BufferPool.cs", "lock", "hosts read on one thread and apply on another: buffers go to and fro between them"),
-        ("Records/RecordChunk.cs", "Interlocked", "runs that share a chunk are released on different threads"),
-        ("Sources/RoutedRun.cs", "Interlocked", "several executors read one run, and the last one frees it"),
-        ("Nodes/ShardLoads.cs", "ValueTask", "the one helper on the store's port that makes messages"),
-        ("Nodes/ShardLoads.cs", "async", "the same"),
-        ("Nodes/ShardLoads.cs", "await", "the same"),
-        ("Nodes/NodeCore.cs", "Random", "seeded by its settings: pauses before takeovers must differ between nodes"),
+        ("Engine/Checkpoints/ICheckpointStore.cs", "ValueTask", "the port that hosts implement: databases are waited for"),
+        ("Engine/Checkpoints/ICheckpointStore.cs", "IAsyncDisposable", "the same"),
+        ("Engine/Checkpoints/ICheckpointStore.cs", "async", "the one helper on that port"),
+        ("Engine/Checkpoints/ICheckpointStore.cs", "await", "the one helper on that port"),
+        ("Engine/Checkpoints/IDeadLetterStore.cs", "ValueTask", "the port that hosts implement: databases are waited for"),
+        ("Engine/Checkpoints/IDeadLetterStore.cs", "async", "the one helper on that port"),
+        ("Engine/Checkpoints/IDeadLetterStore.cs", "await", "the one helper on that port"),
+        ("Engine/Cluster/IClusterStore.cs", "ValueTask", "the port that hosts implement: databases are waited for"),
+        ("Engine/Cluster/IMembershipStore.cs", "ValueTask", "the port that hosts implement: databases are waited for"),
+        ("Engine/Checkpoints/IConfigurationStore.cs", "ValueTask", "the port that hosts implement: databases are waited for"),
+        ("Engine/Checkpoints/ISchemaVerdictStore.cs", "ValueTask", "the port that hosts implement: databases are waited for"),
+        ("Engine/Checkpoints/IShardRows.cs", "ValueTask", "the port that hosts implement: databases are waited for"),
+        ("Core/Modules/IModule.cs", "ValueTask", "modules run in the host's pool and may wait"),
+        ("Core/Modules/IBatchHandler.cs", "ValueTask", "the interface that users implement: a batch handler may do I/O"),
+        ("Core/Modules/VectorizedModule.cs", "ValueTask", "the base class that users derive from: a module may do I/O"),
+        ("Core/Modules/VectorizedModule.cs", "async", "the base class awaits the user's code, on a thread of the host"),
+        ("Core/Modules/VectorizedModule.cs", "await", "the same"),
+        ("Core/Records/Binary/BufferPool.cs", "Lock", "hosts read on one thread and apply on another: buffers go to and fro between them"),
+        ("Core/Records/Binary/BufferPool.cs", "lock", "hosts read on one thread and apply on another: buffers go to and fro between them"),
+        ("Core/Records/RecordChunk.cs", "Interlocked", "runs that share a chunk are released on different threads"),
+        ("Engine/Sources/RoutedRun.cs", "Interlocked", "several executors read one run, and the last one frees it"),
+        ("Engine/Nodes/ShardLoads.cs", "ValueTask", "the one helper on the store's port that makes messages"),
+        ("Engine/Nodes/ShardLoads.cs", "async", "the same"),
+        ("Engine/Nodes/ShardLoads.cs", "await", "the same"),
+        ("Engine/Nodes/NodeCore.cs", "Random", "seeded by its settings: pauses before takeovers must differ between nodes"),
     ];
 
     // The allowed project references. A project that is not listed may reference any project below src.
     private static readonly Dictionary<string, string[]> References = new()
     {
-        ["src/Analytics.Actors.Core"] = [],
-        ["src/Analytics.Actors.Kafka"] = ["src/Analytics.Actors.Core"],
-        ["src/Analytics.Actors.Storage"] = ["src/Analytics.Actors.Core"],
-        ["src/Analytics.Actors.Samples"] = ["src/Analytics.Actors.Core"],
+        ["Core"] = [],
+        ["Engine"] = ["Core"],
+        ["Charging"] = ["Core", "Engine"],
+        ["Kafka"] = ["Core", "Engine"],
+        ["Storage"] = ["Core", "Engine"],
+        ["Samples"] = ["Core"],
         // Node references Samples only to ship its assembly.
-        ["src/Analytics.Actors.Node"] =
-            ["src/Analytics.Actors.Core", "src/Analytics.Actors.Kafka", "src/Analytics.Actors.Storage", "src/Analytics.Actors.Samples"],
-        ["tests/Analytics.Actors.Simulation"] = ["src/Analytics.Actors.Core"],
+        ["Node"] = ["Core", "Engine", "Charging", "Kafka", "Storage", "Samples"],
+        ["Simulation"] = ["Core", "Engine", "Charging"],
     };
 
     private static readonly string[] CorePackages =
@@ -79,17 +82,17 @@ public partial class CodingRuleTests
     };
 
     [Fact]
-    public void Core_uses_no_clock_threads_IO_or_randomness()
+    public void The_deterministic_projects_use_no_clock_threads_IO_or_randomness()
     {
         var findings = new List<string>();
         var used = new HashSet<(string, string)>();
-        foreach (var file in Repository.Files("src/Analytics.Actors.Core", "*.cs"))
+        foreach (var file in Deterministic.SelectMany(project => Repository.Files($"src/Analytics.Actors.{project}", "*.cs")))
         {
-            var name = Path.GetRelativePath(Path.Combine(Repository.Root, "src/Analytics.Actors.Core"), file).Replace('\\', '/');
+            var name = Repository.Relative(file)["src/Analytics.Actors.".Length..];
             foreach (var (line, word, remedy) in Impurities(File.ReadAllText(file)))
             {
                 if (Allowed.Any(allowed => allowed.File == name && allowed.Word == word)) used.Add((name, word));
-                else findings.Add($"src/Analytics.Actors.Core/{name}:{line}: {word}: {remedy}");
+                else findings.Add($"{Repository.Relative(file)}:{line}: {word}: {remedy}");
             }
         }
 
@@ -115,7 +118,7 @@ public partial class CodingRuleTests
     [InlineData("var random = new Random();", "Random")]
     [InlineData("Random.Shared.Next()", "Random")]
     [InlineData("Guid.NewGuid()", "Guid.NewGuid")]
-    public void The_rule_for_Core_detects_forbidden_APIs(string code, string word) =>
+    public void The_rule_of_determinism_detects_forbidden_APIs(string code, string word) =>
         Impurities($"class C\n{{\n    {code}\n}}").ShouldHaveSingleItem().ShouldBe((3, word, Impurities($"\n\n{code}").Single().Remedy));
 
     [Theory]
@@ -123,7 +126,7 @@ public partial class CodingRuleTests
     [InlineData("/// <summary>The lock of a Console.</summary>")]
     [InlineData("var text = \"a Thread in a File.\";")]
     [InlineData("var profile = Profile.Of(topic); var randomness = 5; TaskName();")]
-    public void The_rule_for_Core_ignores_comments_strings_and_longer_identifiers(string code) => Impurities(code).ShouldBeEmpty();
+    public void The_rule_of_determinism_ignores_comments_strings_and_longer_identifiers(string code) => Impurities(code).ShouldBeEmpty();
 
     [Fact]
     public void Projects_have_only_the_allowed_references()
@@ -136,19 +139,20 @@ public partial class CodingRuleTests
             foreach (var reference in document.Descendants("ProjectReference").Select(element => element.Attribute("Include")!.Value))
             {
                 var target = Repository.Relative(Path.GetDirectoryName(Path.GetFullPath(Path.Combine(Path.GetDirectoryName(file)!, reference)))!);
-                var isAllowed = References.TryGetValue(project, out var targets)
-                    ? targets.Contains(target)
+                var isAllowed = References.TryGetValue(ShortName(project), out var targets)
+                    ? targets.Contains(ShortName(target))
                     : target.StartsWith("src/", StringComparison.Ordinal) || project.StartsWith("tests/", StringComparison.Ordinal);
-                if (!isAllowed) findings.Add($"{Repository.Relative(file)} refers to {target}: move what is needed to Core, or hand it in from Node");
+                if (!isAllowed) findings.Add($"{Repository.Relative(file)} refers to {target}: move what is needed to a lower project, or pass it in from Node");
             }
 
-            if (project != "src/Analytics.Actors.Core") continue;
+            if (!Deterministic.Contains(ShortName(project))) continue;
             foreach (var package in document.Descendants("PackageReference").Select(element => element.Attribute("Include")!.Value).Except(CorePackages))
-                findings.Add(
-                    $"{Repository.Relative(file)} takes the package {package}: Core has the framework, protobuf, a calendar of time zones and what undoes compression, nothing else");
+                findings.Add($"{Repository.Relative(file)} takes the package {package}: a deterministic project may use only {string.Join(", ", CorePackages)}");
         }
 
         Report(findings);
+
+        static string ShortName(string project) => project.Split('.')[^1];
     }
 
     [Fact]

@@ -1,7 +1,8 @@
 using System.Text.RegularExpressions;
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Charging;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Devices;
+using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Storage.Sqlite;
@@ -19,7 +20,9 @@ namespace Analytics.Actors.Tests.Tidy;
 public partial class LayerTests
 {
     [Theory]
+    [InlineData(typeof(TopicWindow))]
     [InlineData(typeof(Shard))]
+    [InlineData(typeof(OcppProtocol))]
     [InlineData(typeof(DataConsumer))]
     [InlineData(typeof(SqliteCheckpointStore))]
     [InlineData(typeof(NodeHost))]
@@ -68,10 +71,11 @@ public partial class LayerTests
     [Fact]
     public void Only_the_folders_of_windows_name_a_concrete_window_class()
     {
-        var classes = typeof(TopicWindow).Assembly.GetTypes().Where(type => type.IsSubclassOf(typeof(TopicWindow)) || type.IsSubclassOf(typeof(DeviceWindow)));
+        var classes = new[] { typeof(TopicWindow), typeof(Shard), typeof(OcppProtocol) }.SelectMany(ofProject => ofProject.Assembly.GetTypes())
+            .Where(type => type.IsSubclassOf(typeof(TopicWindow)) || type.IsSubclassOf(typeof(DeviceWindow)));
         var names = new Regex($@"\b({string.Join('|', classes.Select(type => type.Name))})\b");
         Repository.Files("src", "*.cs").Where(file => names.IsMatch(File.ReadAllText(file))).Select(Repository.Relative)
-            .Where(file => !Regex.IsMatch(file, @"^src/Analytics\.Actors\.Core/(Windows|Charging)/"))
+            .Where(file => !Regex.IsMatch(file, @"^src/Analytics\.Actors\.(Core/Windows|Core/Charging|Charging)/"))
             .ShouldBeEmpty("add a virtual member to TopicWindow or DeviceWindow instead");
     }
 

@@ -1,6 +1,6 @@
 using Akka.Actor;
 using Akka.Cluster.Sharding;
-using Analytics.Actors.Core.Cluster;
+using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Membership;
 using Analytics.Actors.Node.Membership.Questions;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Kafka.Groups;
 using Analytics.Actors.Node.Modules.Plain.Binding;
 using static Analytics.Actors.Node.History.Feed.UploadFields;

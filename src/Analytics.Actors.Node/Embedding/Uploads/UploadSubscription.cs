@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Engine.Outputs;
+using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Kafka.Groups;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.LogEvents;

@@ -1,5 +1,5 @@
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Positions;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Positions;
 
 namespace Analytics.Actors.Node.History.Feed;
 

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Threading.Channels;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.History.Journal;
 using Analytics.Actors.Node.LogEvents;
@@ -113,7 +113,7 @@ internal sealed class OutputReader : IAsyncDisposable
         foreach (var (index, record) in run.Records.Index())
         {
             bytes += record.Value.Length;
-            if (UploadParser.Parse(record, FetchedRecord.Find(run.Headers![index], Core.Outputs.Header.ResultId)) is { } upload)
+            if (UploadParser.Parse(record, FetchedRecord.Find(run.Headers![index], Engine.Outputs.Header.ResultId)) is { } upload)
             {
                 results.AddRange(upload);
                 continue;

@@ -1,12 +1,12 @@
 using System.Runtime.CompilerServices;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Replays;
-using Analytics.Actors.Core.Stations.Snapshots;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Replays;
+using Analytics.Actors.Engine.Stations.Snapshots;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 
 namespace Analytics.Actors.Node.Hosting.Administration;

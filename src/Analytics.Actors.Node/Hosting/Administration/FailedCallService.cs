@@ -1,8 +1,8 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Replays;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Replays;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Node.Hosting.Loop;

@@ -1,6 +1,6 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Stations;
+using Analytics.Actors.Engine.Stations;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Node.Workers;

@@ -1,8 +1,8 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Nodes;
-using Analytics.Actors.Core.Replays;
-using Analytics.Actors.Core.Routing;
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Replays;
+using Analytics.Actors.Engine.Routing;
+using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Node.Hosting.Loop;
 
 namespace Analytics.Actors.Node.Hosting.Administration;

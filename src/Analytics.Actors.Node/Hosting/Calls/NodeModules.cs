@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 using Analytics.Actors.Charging;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Suspensions;
+using Analytics.Actors.Engine.Suspensions;
 using Analytics.Actors.Node.LogEvents;
 using Analytics.Actors.Node.Metrics;
 using Analytics.Actors.Node.Modules;

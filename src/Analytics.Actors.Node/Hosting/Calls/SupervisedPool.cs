@@ -1,9 +1,9 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Nodes;
-using Analytics.Actors.Core.Shards.Outages;
-using Analytics.Actors.Core.Stations;
-using Analytics.Actors.Core.Suspensions;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Shards.Outages;
+using Analytics.Actors.Engine.Stations;
+using Analytics.Actors.Engine.Suspensions;
 using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
 using Analytics.Actors.Node.Workers;
 

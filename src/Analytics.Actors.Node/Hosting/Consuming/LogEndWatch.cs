@@ -1,6 +1,6 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Nodes;
-using Analytics.Actors.Core.Progress;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Progress;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Membership;
 

@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Fetching;
+using Analytics.Actors.Engine.Fetching;
 
 namespace Analytics.Actors.Node.Hosting.Consuming;
 

@@ -1,6 +1,6 @@
-using Analytics.Actors.Core.Fetching;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Sources;
+using Analytics.Actors.Engine.Fetching;
+using Analytics.Actors.Engine.Sources;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Schemas;
 using Analytics.Actors.Node.Metrics;

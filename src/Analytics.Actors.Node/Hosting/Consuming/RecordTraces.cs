@@ -3,7 +3,7 @@ using System.Diagnostics;
 using System.Security.Cryptography;
 using System.Text.Unicode;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Sources;
+using Analytics.Actors.Engine.Sources;
 using Analytics.Actors.Node.Metrics;
 
 namespace Analytics.Actors.Node.Hosting.Consuming;

@@ -1,7 +1,7 @@
-using Analytics.Actors.Core.Fetching;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Routing;
-using Analytics.Actors.Core.Sources;
+using Analytics.Actors.Engine.Fetching;
+using Analytics.Actors.Engine.Routing;
+using Analytics.Actors.Engine.Sources;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Schemas;
 using Analytics.Actors.Node.Hosting.Diagnostics;

@@ -1,7 +1,7 @@
-using Analytics.Actors.Core.Fetching;
-using Analytics.Actors.Core.Nodes;
-using Analytics.Actors.Core.Shards;
-using Analytics.Actors.Core.Sources;
+using Analytics.Actors.Engine.Fetching;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Shards;
+using Analytics.Actors.Engine.Sources;
 using Analytics.Actors.Node.Hosting.Loop;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
 

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Engine.Checkpoints;
 
 namespace Analytics.Actors.Node.Hosting.Consuming;
 

@@ -1,7 +1,7 @@
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Positions;
 using Analytics.Actors.Core.Records.Timestamps;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Positions;
 using Analytics.Actors.Kafka;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
 

@@ -1,8 +1,8 @@
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Positions;
 using Analytics.Actors.Core.Records.Timestamps;
-using Analytics.Actors.Core.Sources;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Positions;
+using Analytics.Actors.Engine.Sources;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;

@@ -1,6 +1,6 @@
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Node.Hosting.Administration;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Node.Hosting.Reconfiguration;

@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
-using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Engine.Routing;
 
 namespace Analytics.Actors.Node.Hosting.Deployments;
 

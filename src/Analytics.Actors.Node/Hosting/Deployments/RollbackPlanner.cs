@@ -1,5 +1,5 @@
-using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Node.Hosting.Administration;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Hosting.Reconfiguration;

@@ -1,6 +1,6 @@
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Engine.Checkpoints;
 using static Analytics.Actors.Node.Hosting.Diagnostics.RecomputeAdvice;
 
 namespace Analytics.Actors.Node.Hosting.Diagnostics;

@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Node.LogEvents;
 using Analytics.Actors.Node.Metrics;
 using Microsoft.Extensions.Logging;

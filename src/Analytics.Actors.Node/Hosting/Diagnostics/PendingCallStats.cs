@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Engine.Shards;
 
 namespace Analytics.Actors.Node.Hosting.Diagnostics;
 

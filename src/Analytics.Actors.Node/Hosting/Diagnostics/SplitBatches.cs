@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Node.Texts;
 
 namespace Analytics.Actors.Node.Hosting.Diagnostics;

@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Suspensions;
+using Analytics.Actors.Engine.Suspensions;
 using Analytics.Actors.Node.LogEvents;
 using Microsoft.Extensions.Logging;
 

@@ -1,6 +1,6 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Membership;
 using Analytics.Actors.Node.Metrics;

@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 
 namespace Analytics.Actors.Node.Hosting.Loop;

@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Nodes;
-using Analytics.Actors.Core.Outputs;
-using Analytics.Actors.Core.Replays;
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Outputs;
+using Analytics.Actors.Engine.Replays;
+using Analytics.Actors.Engine.Shards;
 
 namespace Analytics.Actors.Node.Hosting.Loop;
 

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;

@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using System.Text;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Nodes;
-using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Metrics;

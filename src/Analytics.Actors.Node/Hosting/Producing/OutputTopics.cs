@@ -1,5 +1,5 @@
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Kafka;
 
 namespace Analytics.Actors.Node.Hosting.Producing;

@@ -1,6 +1,6 @@
 using System.Diagnostics;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Transactions;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Transactions;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Transactions;
 using Analytics.Actors.Storage;

@@ -1,6 +1,6 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Nodes;
-using Analytics.Actors.Core.Transactions;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Transactions;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 
 namespace Analytics.Actors.Node.Hosting.Producing;

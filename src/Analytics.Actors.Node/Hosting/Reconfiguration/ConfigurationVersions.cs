@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Text;
 using Analytics.Actors.Charging;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.LogEvents;
 using Analytics.Actors.Node.Upgrade;

@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Hosting.Loop;
 

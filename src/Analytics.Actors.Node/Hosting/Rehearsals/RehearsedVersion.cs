@@ -1,7 +1,7 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Core.Windows;
+using Analytics.Actors.Engine.Stations;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
 using Analytics.Actors.Node.Modules;

@@ -1,13 +1,13 @@
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Json;
-using Analytics.Actors.Core.Shards;
-using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Items;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Outputs;
+using Analytics.Actors.Engine.Shards;
+using Analytics.Actors.Engine.Stations;
 
 namespace Analytics.Actors.Node.Hosting.Rehearsals;
 

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Administration;

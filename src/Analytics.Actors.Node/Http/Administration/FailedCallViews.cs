@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Replays;
 using Analytics.Actors.Core.Windows;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Replays;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Http.Stations;
 using Google.Protobuf;

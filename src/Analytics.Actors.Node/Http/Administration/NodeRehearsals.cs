@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Deployments;
 using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;

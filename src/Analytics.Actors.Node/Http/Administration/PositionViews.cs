@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Http.Monitoring;
 using Analytics.Actors.Node.Http.Peers;

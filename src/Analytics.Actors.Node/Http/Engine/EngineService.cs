@@ -1,6 +1,6 @@
 using System.Text;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Http.Engine.Protocol;
 using Analytics.Actors.Node.Http.Monitoring;

@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
-using Analytics.Actors.Core.Progress;
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Engine.Progress;
+using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Node.Hosting.Consuming;
 using Analytics.Actors.Node.Http.Monitoring;
 

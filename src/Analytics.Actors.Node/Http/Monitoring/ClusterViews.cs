@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Cluster;
-using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Engine.Cluster;
+using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Consuming;
 using Analytics.Actors.Node.Hosting.Loop;

@@ -1,8 +1,8 @@
 using System.Runtime.InteropServices;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Windows;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Http.Fleet;

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Windows.Validation;
+using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Consuming;
 using Analytics.Actors.Node.Hosting.Diagnostics;

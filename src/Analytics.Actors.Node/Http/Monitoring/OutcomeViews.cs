@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Windows;
+using Analytics.Actors.Engine.Outputs;
+using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Http.Peers;
 using Analytics.Actors.Node.Http.Stations;

@@ -1,6 +1,6 @@
-using Analytics.Actors.Core.Batches;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Engine.Batches;
+using Analytics.Actors.Engine.Shards;
 
 namespace Analytics.Actors.Node.Http.Monitoring;
 

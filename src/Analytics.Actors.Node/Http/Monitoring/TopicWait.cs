@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Progress;
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Progress;
+using Analytics.Actors.Engine.Shards;
 
 namespace Analytics.Actors.Node.Http.Monitoring;
 

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Fetching.Merging;
-using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Records.Timestamps;
+using Analytics.Actors.Engine.Fetching.Merging;
+using Analytics.Actors.Engine.Progress;
 using Analytics.Actors.Node.Hosting.Loop;
 
 namespace Analytics.Actors.Node.Http.Monitoring;

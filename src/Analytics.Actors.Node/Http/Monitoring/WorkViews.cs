@@ -1,11 +1,11 @@
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Batches;
-using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Engine.Batches;
+using Analytics.Actors.Engine.Forecasts;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Http.Peers;

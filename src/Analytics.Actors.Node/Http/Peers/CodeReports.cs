@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Node.Hosting.Calls;
 using Microsoft.AspNetCore.Http;
 

@@ -5,7 +5,7 @@ using System.Net.Mime;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Cluster;
+using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Http.Access;
 using Analytics.Actors.Node.LogEvents;

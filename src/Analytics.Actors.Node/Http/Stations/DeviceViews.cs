@@ -1,10 +1,10 @@
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Devices;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Shards;
 
 namespace Analytics.Actors.Node.Http.Stations;
 

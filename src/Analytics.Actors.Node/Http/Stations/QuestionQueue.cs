@@ -1,9 +1,9 @@
 using System.Threading.Channels;
 using Akka.Actor;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Cluster;
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Cluster;
+using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Membership.Questions;
 

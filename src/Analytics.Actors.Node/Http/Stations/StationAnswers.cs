@@ -1,6 +1,6 @@
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Windows.Shaping;
+using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Membership.Questions;
 using Google.Protobuf;

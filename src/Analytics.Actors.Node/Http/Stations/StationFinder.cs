@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Http.Monitoring;
 using Analytics.Actors.Node.Http.Peers;

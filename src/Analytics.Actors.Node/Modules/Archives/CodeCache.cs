@@ -1,5 +1,5 @@
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Storage;
 
 namespace Analytics.Actors.Node.Modules.Archives;

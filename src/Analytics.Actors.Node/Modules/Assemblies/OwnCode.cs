@@ -11,11 +11,6 @@ namespace Analytics.Actors.Node.Modules.Assemblies;
 /// <summary>Identifies the libraries of a module that come from no package: referenced projects and assemblies, and native files beside them.</summary>
 internal static class OwnCode
 {
-    private static readonly string[] Product =
-    [
-        "Analytics.Actors.Core", "Analytics.Actors.Charging", "Analytics.Actors.Kafka", "Analytics.Actors.Storage",
-        "Analytics.Actors.Node",
-    ];
     private static readonly ConditionalWeakTable<Assembly, SortedDictionary<string, string>> Known = [];
 
     /// <summary>Returns an id of the content of each library, by its file name.</summary>
@@ -41,7 +36,7 @@ internal static class OwnCode
         files.Remove(Path.GetFileName(main));
         while (pending.TryPop(out var name))
         {
-            if (Product.Contains(name) || !files.Remove($"{name}.dll", out var file)) continue;
+            if (ProductLibraries.Contains(name) || !files.Remove($"{name}.dll", out var file)) continue;
             using var image = new PEReader(File.OpenRead(file));
             var metadata = image.GetMetadataReader();
             found[$"{name}.dll"] = $"{metadata.GetGuid(metadata.GetModuleDefinition().Mvid)}";

@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Progress;
+using Analytics.Actors.Engine.Progress;
 using Analytics.Actors.Node.Http.Monitoring;
 using Analytics.Actors.Tool.Terminal;
 

@@ -5,7 +5,7 @@ using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Replays;
+using Analytics.Actors.Engine.Replays;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Configuration.PipelineTables;
 using Analytics.Actors.Node.Http.Stations;

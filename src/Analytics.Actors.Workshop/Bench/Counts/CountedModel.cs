@@ -1,7 +1,7 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Workshop.Bench.InProcess;
 using Analytics.Actors.Workshop.Bench.Workloads;

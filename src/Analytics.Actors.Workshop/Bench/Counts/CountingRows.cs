@@ -1,7 +1,7 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Nodes;
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Storage;
 using Analytics.Actors.Storage.ChangeLog;
 using Analytics.Actors.Storage.Patches;

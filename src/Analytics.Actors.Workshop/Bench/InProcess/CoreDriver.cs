@@ -1,12 +1,12 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Routing;
-using Analytics.Actors.Core.Shards;
-using Analytics.Actors.Core.Sources;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Routing;
+using Analytics.Actors.Engine.Shards;
+using Analytics.Actors.Engine.Sources;
 
 namespace Analytics.Actors.Workshop.Bench.InProcess;
 

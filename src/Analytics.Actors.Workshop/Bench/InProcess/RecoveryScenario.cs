@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Binary;
+using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Workshop.Bench.Workloads;
 
 namespace Analytics.Actors.Workshop.Bench.InProcess;

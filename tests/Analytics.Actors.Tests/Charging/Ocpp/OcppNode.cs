@@ -2,8 +2,8 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Charging;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Outputs;
-using Analytics.Actors.Tests.Core;
+using Analytics.Actors.Engine.Outputs;
+using Analytics.Actors.Tests.Engine;
 
 namespace Analytics.Actors.Tests.Charging.Ocpp;
 

@@ -1,6 +1,6 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Tests.Core.Pipeline;
 using static Analytics.Actors.Tests.Charging.Ocpp.OcppFrames;
 

@@ -3,8 +3,8 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
 using Analytics.Actors.Samples;
-using Analytics.Actors.Tests.Core;
 using Analytics.Actors.Tests.Core.Modules;
+using Analytics.Actors.Tests.Engine;
 using Analytics.Actors.Tests.Tidy;
 
 namespace Analytics.Actors.Tests.Charging.Ocpp;

@@ -1,7 +1,7 @@
 using Analytics.Actors.Charging.Reliability;
 using Analytics.Actors.Core.Charging.Reliability;
-using Analytics.Actors.Tests.Core;
 using Analytics.Actors.Tests.Core.Pipeline;
+using Analytics.Actors.Tests.Engine;
 using static Analytics.Actors.Tests.Charging.Ocpp.OcppFrames;
 using static Analytics.Actors.Tests.Charging.Reliability.FleetNode;
 

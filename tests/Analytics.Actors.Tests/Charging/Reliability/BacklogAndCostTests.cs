@@ -4,7 +4,7 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Windows.Devices;
-using Analytics.Actors.Tests.Core;
+using Analytics.Actors.Tests.Engine;
 using static Analytics.Actors.Tests.Charging.Ocpp.OcppFrames;
 using static Analytics.Actors.Tests.Charging.Reliability.FleetNode;
 

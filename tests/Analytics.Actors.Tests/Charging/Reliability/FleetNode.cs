@@ -1,11 +1,11 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Nodes;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Records.Binary;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Tests.Charging.Ocpp;
-using Analytics.Actors.Tests.Core;
+using Analytics.Actors.Tests.Engine;
 
 namespace Analytics.Actors.Tests.Charging.Reliability;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Stations;
+using Analytics.Actors.Engine.Stations;
 using Analytics.Actors.Samples;
 using static Analytics.Actors.Tests.Charging.Ocpp.OcppFrames;
 using static Analytics.Actors.Tests.Charging.Reliability.FleetNode;

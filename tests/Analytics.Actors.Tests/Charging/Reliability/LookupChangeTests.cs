@@ -1,17 +1,17 @@
 using System.Text;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Charging.Reliability;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Nodes;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records.Binary;
-using Analytics.Actors.Core.Routing;
-using Analytics.Actors.Core.Shards;
-using Analytics.Actors.Core.Stations;
-using Analytics.Actors.Tests.Core;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Outputs;
+using Analytics.Actors.Engine.Routing;
+using Analytics.Actors.Engine.Shards;
+using Analytics.Actors.Engine.Stations;
 using Analytics.Actors.Tests.Core.Pipeline;
+using Analytics.Actors.Tests.Engine;
 using Google.Protobuf;
 using static Analytics.Actors.Tests.Charging.Ocpp.OcppFrames;
 

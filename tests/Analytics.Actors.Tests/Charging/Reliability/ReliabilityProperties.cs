@@ -1,12 +1,12 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Simulation;
-using Analytics.Actors.Tests.Core;
+using Analytics.Actors.Tests.Engine;
 using static Analytics.Actors.Tests.Charging.Ocpp.OcppFrames;
 
 namespace Analytics.Actors.Tests.Charging.Reliability;

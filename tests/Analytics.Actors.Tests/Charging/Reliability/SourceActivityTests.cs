@@ -1,6 +1,6 @@
 using Analytics.Actors.Charging.Reliability;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Tests.Core;
+using Analytics.Actors.Tests.Engine;
 using static Analytics.Actors.Tests.Charging.Ocpp.OcppFrames;
 
 namespace Analytics.Actors.Tests.Charging.Reliability;

@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Tests.Core.Pipeline;
 
 namespace Analytics.Actors.Tests.Core.Configuration;

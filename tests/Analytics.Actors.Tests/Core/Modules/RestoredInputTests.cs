@@ -5,9 +5,10 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Replays;
+using Analytics.Actors.Engine.Replays;
 using Analytics.Actors.Node.Http.Stations;
 using Analytics.Actors.Node.Modules.Isolation;
+using Analytics.Actors.Tests.Engine;
 
 namespace Analytics.Actors.Tests.Core.Modules;
 

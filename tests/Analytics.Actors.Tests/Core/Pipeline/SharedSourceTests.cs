@@ -3,7 +3,7 @@ using Analytics.Actors.Charging;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Engine.Routing;
 
 namespace Analytics.Actors.Tests.Core.Pipeline;
 

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Tests.Tidy;
 using Google.Protobuf;
 

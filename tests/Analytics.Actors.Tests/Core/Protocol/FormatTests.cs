@@ -1,20 +1,21 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Batches;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Binary;
-using Analytics.Actors.Core.Routing;
-using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Items;
 using Analytics.Actors.Core.Windows.Shaping;
+using Analytics.Actors.Engine.Batches;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Outputs;
+using Analytics.Actors.Engine.Routing;
+using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Tests.Core.Pipeline;
+using Analytics.Actors.Tests.Engine;
 using Analytics.Actors.Tests.Tidy;
 using Google.Protobuf;
 
@@ -188,7 +189,7 @@ public class FormatTests
     public void Numbers_in_rows_and_messages_keep_their_meaning() => string.Join(' ',
         $"{(int)EntityKind.Station} {(int)EntityKind.Window} {(int)EntityKind.Batch} {(int)EntityKind.Global}",
         $"{(int)Analytics.Actors.Core.Protocol.Outcome.Result} {(int)Analytics.Actors.Core.Protocol.Outcome.Nothing} {(int)Analytics.Actors.Core.Protocol.Outcome.Error}",
-        $"{(int)Analytics.Actors.Core.Stations.TopicStatus.Missing} {(int)Analytics.Actors.Core.Stations.TopicStatus.Available} {(int)Analytics.Actors.Core.Stations.TopicStatus.Failed}").ShouldBe("1 2 3 4 1 2 3 0 1 2");
+        $"{(int)Analytics.Actors.Engine.Stations.TopicStatus.Missing} {(int)Analytics.Actors.Engine.Stations.TopicStatus.Available} {(int)Analytics.Actors.Engine.Stations.TopicStatus.Failed}").ShouldBe("1 2 3 4 1 2 3 0 1 2");
 
     [Fact]
     public void A_dead_letter_keeps_its_form()

@@ -1,5 +1,6 @@
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Tests.Engine;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Tests.Core.Protocol;

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Tests.Tidy;
 using Google.Protobuf;
 

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Batches;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Engine.Batches;
+using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Tests.Tidy;
 using Google.Protobuf;
 
@@ -143,7 +143,7 @@ public class Version02Tests
     public void A_window_of_version_02_resumes_from_its_saved_state()
     {
         var batch = BatchStateMessage.Load(Bytes("batch-state-window"));
-        batch.Opening.ShouldBe(new Analytics.Actors.Core.Outputs.PendingBatch("METERS:2025-11-13T02:13:20Z", new SourcePartition("METERS", 0, 2), 3, WindowMs));
+        batch.Opening.ShouldBe(new Analytics.Actors.Engine.Outputs.PendingBatch("METERS:2025-11-13T02:13:20Z", new SourcePartition("METERS", 0, 2), 3, WindowMs));
         (batch.IsOpen, batch.DueMs, batch.ExpectedCount, batch.ReportedCount).ShouldBe((true, WindowMs + 5_100, 2, 0));
         Convert.ToHexString(batch.Save()).ShouldBe(Hex("batch-state-window"));
     }

@@ -10,6 +10,7 @@ using Analytics.Actors.Kafka.Schemas;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tests.Core.Pipeline;
+using Analytics.Actors.Tests.Engine;
 using K4os.Compression.LZ4.Streams;
 
 namespace Analytics.Actors.Tests.Core.Records;

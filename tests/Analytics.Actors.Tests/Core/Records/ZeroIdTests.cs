@@ -1,7 +1,7 @@
 using System.Text;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tests.Core.Pipeline;
 

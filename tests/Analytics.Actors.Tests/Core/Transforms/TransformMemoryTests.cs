@@ -4,8 +4,8 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Transforms;
+using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Tests.Core.Pipeline;
 

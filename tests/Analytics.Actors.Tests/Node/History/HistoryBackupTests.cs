@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.History.Journal;
 using Analytics.Actors.Storage;

@@ -1,10 +1,10 @@
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.History.Journal;
-using Analytics.Actors.Tests.Core;
 using Analytics.Actors.Tests.Core.Pipeline;
+using Analytics.Actors.Tests.Engine;
 using Analytics.Actors.Tests.Tidy;
 
 namespace Analytics.Actors.Tests.Node.History;

@@ -4,8 +4,8 @@ using Analytics.Actors.Kafka.Embedded;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.History;
 using Analytics.Actors.Node.Hosting;
-using Analytics.Actors.Tests.Core;
 using Analytics.Actors.Tests.Core.Pipeline;
+using Analytics.Actors.Tests.Engine;
 using Analytics.Actors.Tests.Node.Http;
 
 namespace Analytics.Actors.Tests.Node.History;

@@ -1,8 +1,8 @@
 using System.Text;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Positions;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Positions;
 using Analytics.Actors.Node.History.Feed;
 using Analytics.Actors.Node.History.Journal;
 

@@ -1,5 +1,5 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Cluster;
+using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Node.Membership;
 using Analytics.Actors.Simulation;
 using Microsoft.Extensions.Logging.Abstractions;

@@ -1,6 +1,6 @@
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Tests.Core;
 using Analytics.Actors.Tests.Core.Pipeline;
+using Analytics.Actors.Tests.Engine;
 using Analytics.Actors.Tests.Node.Http;
 
 namespace Analytics.Actors.Tests.Node.Hosting;

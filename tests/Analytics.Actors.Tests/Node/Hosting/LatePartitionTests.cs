@@ -10,7 +10,7 @@ using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tests.Core.Pipeline;
 using Analytics.Actors.Tests.Kafka;
 using Analytics.Actors.Tests.Node.Http;
-using static Analytics.Actors.Tests.Core.SmallPipelines;
+using static Analytics.Actors.Tests.Engine.SmallPipelines;
 
 namespace Analytics.Actors.Tests.Node.Hosting;
 

@@ -1,5 +1,5 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Tests.Node.Http;
 using Analytics.Actors.Tests.Node.Metrics;

@@ -1,8 +1,8 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Hosting.Diagnostics;
-using Analytics.Actors.Tests.Core;
-using static Analytics.Actors.Tests.Core.CoreNode;
-using static Analytics.Actors.Tests.Core.SmallPipelines;
+using Analytics.Actors.Tests.Engine;
+using static Analytics.Actors.Tests.Engine.CoreNode;
+using static Analytics.Actors.Tests.Engine.SmallPipelines;
 
 namespace Analytics.Actors.Tests.Node.Hosting;
 

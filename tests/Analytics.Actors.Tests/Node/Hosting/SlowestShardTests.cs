@@ -1,6 +1,6 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Sources;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Sources;
 using Analytics.Actors.Node.Hosting.Consuming;
 
 namespace Analytics.Actors.Tests.Node.Hosting;

@@ -1,14 +1,14 @@
 using System.Collections.Concurrent;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Fetching;
-using Analytics.Actors.Core.Routing;
-using Analytics.Actors.Core.Sources;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Fetching;
+using Analytics.Actors.Engine.Routing;
+using Analytics.Actors.Engine.Sources;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Hosting.Consuming;
 using Analytics.Actors.Node.Hosting.Diagnostics;
-using Analytics.Actors.Tests.Core;
 using Analytics.Actors.Tests.Core.Pipeline;
+using Analytics.Actors.Tests.Engine;
 using Analytics.Actors.Tests.Kafka;
 using Microsoft.Extensions.Logging.Abstractions;
 

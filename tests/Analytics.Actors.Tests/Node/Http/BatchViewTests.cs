@@ -1,12 +1,12 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Records.Binary;
+using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Http.Monitoring;
-using Analytics.Actors.Tests.Core;
+using Analytics.Actors.Tests.Engine;
 using Microsoft.Extensions.Logging.Abstractions;
-using static Analytics.Actors.Tests.Core.CoreNode;
-using static Analytics.Actors.Tests.Core.SmallPipelines;
+using static Analytics.Actors.Tests.Engine.CoreNode;
+using static Analytics.Actors.Tests.Engine.SmallPipelines;
 
 namespace Analytics.Actors.Tests.Node.Http;
 

@@ -1,6 +1,6 @@
 using System.Net;
-using Analytics.Actors.Core.Cluster;
-using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Engine.Cluster;
+using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Kafka.Embedded;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting.Loop;

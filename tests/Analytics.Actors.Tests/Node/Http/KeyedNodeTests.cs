@@ -1,10 +1,10 @@
 using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Binary;
+using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Kafka.Embedded;
 using Analytics.Actors.Storage.Sqlite;
 using Analytics.Actors.Tests.Core.Pipeline;

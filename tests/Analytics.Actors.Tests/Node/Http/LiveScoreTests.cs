@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Engine.Forecasts;
 using Analytics.Actors.Node.Http.Peers;
 using Analytics.Actors.Simulation;
 using Analytics.Actors.Tests.Core.Pipeline;

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Stations;
+using Analytics.Actors.Engine.Outputs;
+using Analytics.Actors.Engine.Stations;
 using Analytics.Actors.Node.Hosting.Consuming;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Http.Stations;

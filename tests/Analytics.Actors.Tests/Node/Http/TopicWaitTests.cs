@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Progress;
+using Analytics.Actors.Engine.Progress;
 using Analytics.Actors.Node.Http;
 using Analytics.Actors.Node.Http.Monitoring;
 using Analytics.Actors.Node.Http.Stations;

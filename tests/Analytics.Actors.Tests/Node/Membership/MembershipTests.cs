@@ -1,5 +1,5 @@
-using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Engine.Cluster;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Tests.Node.Membership;

@@ -3,7 +3,7 @@ using System.Diagnostics.Metrics;
 using System.Text.RegularExpressions;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Positions;
+using Analytics.Actors.Engine.Positions;
 using Analytics.Actors.Node.Metrics;
 using Analytics.Actors.Tests.Tidy;
 using Analytics.Actors.Tests.Workshop.Bench;

@@ -1,9 +1,9 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Node.Hosting.Diagnostics;
-using Analytics.Actors.Tests.Core;
 using Analytics.Actors.Tests.Core.Pipeline;
+using Analytics.Actors.Tests.Engine;
 
 namespace Analytics.Actors.Tests.Node.Modules;
 

@@ -1,6 +1,6 @@
 using System.Text;
-using Analytics.Actors.Core.Handlers;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Engine.Handlers;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Tests.Core.Pipeline;
 using Analytics.Actors.Tests.Node.Workers;

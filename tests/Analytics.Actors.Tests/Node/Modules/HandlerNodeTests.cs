@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Tests.Core.Pipeline;
 using Analytics.Actors.Tests.Node.Http;
 using Analytics.Actors.Tests.Tool.Cli;

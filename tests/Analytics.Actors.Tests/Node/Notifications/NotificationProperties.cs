@@ -1,4 +1,3 @@
-using Analytics.Actors.Charging.Reliability;
 using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Node.Metrics;

@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Tracing;
-using Analytics.Actors.Tests.Core.Batches;
 using Analytics.Actors.Tests.Core.Pipeline;
-using static Analytics.Actors.Tests.Core.SmallPipelines;
+using Analytics.Actors.Tests.Engine.Batches;
+using static Analytics.Actors.Tests.Engine.SmallPipelines;
 
 namespace Analytics.Actors.Tests.Node.Tracing;
 

@@ -6,9 +6,9 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records.Binary;
-using Analytics.Actors.Core.Stations.Snapshots;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Shaping;
+using Analytics.Actors.Engine.Stations.Snapshots;
 using Analytics.Actors.Node.Workers;
 using Analytics.Actors.Tests.Core.Records;
 

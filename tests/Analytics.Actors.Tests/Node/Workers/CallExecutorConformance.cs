@@ -1,7 +1,7 @@
 using System.Text;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Tests.Kafka;
 using static Analytics.Actors.Tests.Node.Workers.WorkerGroupTests;

@@ -1,7 +1,7 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Workers;
-using Analytics.Actors.Tests.Core;
-using static Analytics.Actors.Tests.Core.SmallPipelines;
+using Analytics.Actors.Tests.Engine;
+using static Analytics.Actors.Tests.Engine.SmallPipelines;
 
 namespace Analytics.Actors.Tests.Node.Workers;
 

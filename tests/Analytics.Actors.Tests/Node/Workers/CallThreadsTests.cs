@@ -2,8 +2,8 @@ using System.Collections.Concurrent;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Workers;
-using Analytics.Actors.Tests.Core;
 using Analytics.Actors.Tests.Core.Pipeline;
+using Analytics.Actors.Tests.Engine;
 using Analytics.Actors.Tests.Kafka;
 
 namespace Analytics.Actors.Tests.Node.Workers;

@@ -1,5 +1,5 @@
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Workers;

@@ -1,8 +1,8 @@
 using System.Text;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Tests.Kafka;
 

@@ -4,8 +4,8 @@ using System.Text.RegularExpressions;
 using Analytics.Actors.Charging;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Node.Offline;
 
 namespace Analytics.Actors.Tests.Node.Workers;

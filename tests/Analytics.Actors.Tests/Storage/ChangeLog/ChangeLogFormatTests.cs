@@ -1,6 +1,6 @@
 using System.IO.Compression;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Storage.ChangeLog;
 
 namespace Analytics.Actors.Tests.Storage.ChangeLog;

@@ -1,8 +1,8 @@
 using System.Text;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Storage;
 using Analytics.Actors.Storage.ChangeLog;
 using Analytics.Actors.Storage.Patches;

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Storage.Sqlite;
 
 namespace Analytics.Actors.Tests.Storage.Sqlite;

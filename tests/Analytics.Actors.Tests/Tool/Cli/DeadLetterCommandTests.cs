@@ -3,8 +3,8 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Tests.Core;
 using Analytics.Actors.Tests.Core.Pipeline;
+using Analytics.Actors.Tests.Engine;
 using Analytics.Actors.Tests.Node.Http;
 using Analytics.Actors.Tool.Cli;
 

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using Analytics.Actors.Tests.Core;
 using Analytics.Actors.Tests.Core.Pipeline;
+using Analytics.Actors.Tests.Engine;
 using Analytics.Actors.Tests.Node.Http;
 
 namespace Analytics.Actors.Tests.Tool.Cli;
@@ -80,7 +80,7 @@ public sealed class MemberCommandTests : IDisposable
             if (!asked && text.Contains("  joined  ", StringComparison.Ordinal))
             {
                 asked = true;
-                node.Host.Connections!.Registrar.Report(new Analytics.Actors.Core.Cluster.ClusterEvent("gap", "node-1", null, null, "", "METERS[0] goes on at 7\u001b[2J"));
+                node.Host.Connections!.Registrar.Report(new Analytics.Actors.Engine.Cluster.ClusterEvent("gap", "node-1", null, null, "", "METERS[0] goes on at 7\u001b[2J"));
             }
 
             return text.Contains("  gap  ", StringComparison.Ordinal);

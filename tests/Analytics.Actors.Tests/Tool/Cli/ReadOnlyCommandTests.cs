@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Cluster;
+using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Node.Http.Monitoring;
 using Analytics.Actors.Node.Membership;
 using Analytics.Actors.Tests.Node.Http;

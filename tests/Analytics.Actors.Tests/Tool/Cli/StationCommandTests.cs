@@ -1,13 +1,13 @@
 using System.Net;
 using System.Text;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Windows;
+using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Storage.Sqlite;
-using Analytics.Actors.Tests.Core;
 using Analytics.Actors.Tests.Core.Pipeline;
+using Analytics.Actors.Tests.Engine;
 using Analytics.Actors.Tests.Node.Http;
 
 namespace Analytics.Actors.Tests.Tool.Cli;

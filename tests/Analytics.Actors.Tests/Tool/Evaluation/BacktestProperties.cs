@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Forecasts;
+using Analytics.Actors.Engine.Forecasts;
 using Analytics.Actors.Tool.Evaluation;
 
 namespace Analytics.Actors.Tests.Tool.Evaluation;

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Forecasts;
+using Analytics.Actors.Engine.Forecasts;
 using Analytics.Actors.Node.Http.Peers;
 using Analytics.Actors.Tool.Cli.Administration;
 using Analytics.Actors.Tool.Evaluation;

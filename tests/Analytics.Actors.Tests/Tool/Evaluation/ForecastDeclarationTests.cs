@@ -1,7 +1,7 @@
 using System.Text;
 using Analytics.Actors.Charging;
-using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Engine.Forecasts;
 
 namespace Analytics.Actors.Tests.Tool.Evaluation;
 

@@ -1,8 +1,8 @@
 using System.Text.Json;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Engine.Forecasts;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Samples;
 using Analytics.Actors.Tests.Core.Pipeline;

@@ -1,11 +1,11 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Engine.Forecasts;
+using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Node.Offline;
-using Analytics.Actors.Tests.Core.Forecasts;
+using Analytics.Actors.Tests.Engine.Forecasts;
 using Analytics.Actors.Tool.Evaluation;
-using static Analytics.Actors.Tests.Core.Forecasts.SessionTable;
+using static Analytics.Actors.Tests.Engine.Forecasts.SessionTable;
 
 namespace Analytics.Actors.Tests.Tool.Evaluation;
 

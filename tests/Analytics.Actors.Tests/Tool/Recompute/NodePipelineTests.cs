@@ -1,4 +1,4 @@
-using Analytics.Actors.Tests.Core;
+using Analytics.Actors.Tests.Engine;
 using Analytics.Actors.Tests.Tool.Cli;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;

@@ -1,8 +1,8 @@
 using Analytics.Actors.Node.Offline;
-using Analytics.Actors.Tests.Core;
+using Analytics.Actors.Tests.Engine;
 using Analytics.Actors.Tool.Recompute;
-using static Analytics.Actors.Tests.Core.CoreNode;
-using static Analytics.Actors.Tests.Core.SmallPipelines;
+using static Analytics.Actors.Tests.Engine.CoreNode;
+using static Analytics.Actors.Tests.Engine.SmallPipelines;
 
 namespace Analytics.Actors.Tests.Tool.Recompute;
 

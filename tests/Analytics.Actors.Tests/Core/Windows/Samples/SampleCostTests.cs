@@ -1,8 +1,9 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text;
-using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Core.Windows;
+using Analytics.Actors.Engine.Stations;
+using Analytics.Actors.Tests.Engine;
 using Analytics.Actors.Tests.Workshop.Bench;
 using Xunit.Abstractions;
 

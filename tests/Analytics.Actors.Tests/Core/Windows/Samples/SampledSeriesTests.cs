@@ -1,7 +1,8 @@
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Tests.Core.Pipeline;
+using Analytics.Actors.Tests.Engine;
 using static Analytics.Actors.Tests.Core.Windows.Samples.StoredSampleWindow;
 
 namespace Analytics.Actors.Tests.Core.Windows.Samples;

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Node.Embedding;
 using Analytics.Actors.Node.Embedding.Questions;
 using Analytics.Actors.Node.Hosting.Loop;

@@ -241,7 +241,7 @@ public sealed class AutomaticRollbackTests : IAsyncLifetime
         foreach (var (isCrash, version) in new[] { (true, 3), (false, 3), (true, 3), (true, 4) })
         {
             await cluster.StopAsync(cluster.Node);
-            if (isCrash) cluster.Sql($"UPDATE cluster_node SET state = {(int)Actors.Core.Cluster.NodeState.Running}, seen_ms = seen_ms - 10000");
+            if (isCrash) cluster.Sql($"UPDATE cluster_node SET state = {(int)Actors.Engine.Cluster.NodeState.Running}, seen_ms = seen_ms - 10000");
             await (await cluster.StartAsync()).WaitReadyAsync();
             (await cluster.VersionAsync()).ShouldBe(version);
         }

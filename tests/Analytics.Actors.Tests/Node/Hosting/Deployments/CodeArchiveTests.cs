@@ -3,8 +3,8 @@ using System.IO.Compression;
 using System.Text;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules.Archives;
-using Analytics.Actors.Tests.Core;
 using Analytics.Actors.Tests.Core.Pipeline;
+using Analytics.Actors.Tests.Engine;
 using Analytics.Actors.Tool.Authoring;
 
 namespace Analytics.Actors.Tests.Node.Hosting.Deployments;

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Sockets;
 using System.Text;
-using Analytics.Actors.Core.Cluster;
+using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Http;
 using Analytics.Actors.Node.Http.Access;

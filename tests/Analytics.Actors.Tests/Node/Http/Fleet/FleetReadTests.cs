@@ -1,10 +1,10 @@
 using System.Net;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Charging.Uptime;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Times;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Node.Hosting.Administration;
 using Analytics.Actors.Node.Http.Fleet;
 using Analytics.Actors.Tests.Storage;

@@ -1,7 +1,7 @@
 using System.Diagnostics;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Shards;
 using Google.Protobuf;
 using Xunit.Abstractions;
 

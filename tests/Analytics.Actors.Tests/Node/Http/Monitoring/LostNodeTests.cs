@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Kafka.Embedded;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Tests.Tool.Cli;

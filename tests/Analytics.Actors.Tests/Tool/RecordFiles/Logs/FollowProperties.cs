@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Embedded;
 using Analytics.Actors.Node.Hosting.Consuming;

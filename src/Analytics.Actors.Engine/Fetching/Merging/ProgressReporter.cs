@@ -1,0 +1,92 @@
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Times;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Progress;
+using Analytics.Actors.Engine.Shards;
+
+namespace Analytics.Actors.Engine.Fetching.Merging;
+
+/// <summary>Reports to all shards how far this shard has read one group of device topics.</summary>
+/// <remarks>Invariant: a report covers only committed events. A receiver could otherwise pass events that the next owner has yet to send.</remarks>
+internal sealed class ProgressReporter(Shard shard, TopicGroup devices, GroupMerge merge, ReaderRequests requests)
+{
+    private const long AnnounceEveryMs = 2_000;
+
+    private readonly BrokerContact brokers = shard.Progress.Brokers;
+
+    // The newest event that this shard has left in the retired channels of the same merge.
+    private readonly OrderKey? retiredUntil = shard.Outputs.Channels.Retired
+        .Where(retired => shard.Outputs.Channels.ReceiverOf(retired)!.Devices == devices).Select(retired => MessageChannel.OfGroup(retired.Group))
+        .SelectMany(name => Enumerable.Range(0, shard.Settings.ShardCount).SelectMany(to => shard.Messages.PendingFor(to, name))).Max(KeyOf);
+
+    // The progress before the next checkpoint, in the checkpoint that is being committed, and in the store.
+    private (long Checkpoint, Snapshot Snapshot) current, taken;
+    private Snapshot committed;
+    private long announcedMs;
+
+    public string Channel { get; } = MessageChannel.Of(devices);
+
+    /// <summary>Reports the end of a channel that this shard's pipeline no longer has. A shard with an older pipeline may yet get that channel.</summary>
+    public static void RespondForRetired(Shard shard, int to, ProgressRequest request, ReaderRequests requests)
+    {
+        if (!request.HasRetiredIn || shard.ConfigurationVersion < request.RetiredIn) return;
+        var message = shard.Messages.NewMessage(to);
+        var sequence = shard.Messages.LastSequenceFor(to, request.Channel);
+        message.Progress = new ProgressReport { Channel = request.Channel, AskedMs = request.AskedMs, Sequence = sequence, IsFinal = true };
+        requests.Messages.Add(message);
+    }
+
+    /// <summary>Follows the shard's checkpoints. Call it after the merge has run, and before each checkpoint.</summary>
+    public void Settle(long nowMs)
+    {
+        if (current.Checkpoint <= shard.CheckpointNumber) taken = current;
+        if (taken.Checkpoint > 0 && taken.Checkpoint <= shard.CommittedNumber)
+        {
+            committed = taken.Snapshot;
+            taken = default;
+        }
+
+        current = (shard.CheckpointNumber + 1, new Snapshot(merge.Position, merge.AppliedUntilMs, merge.HasOldRecords(nowMs)));
+        if (!shard.IsCommitting && !shard.Outputs.IsUrgent) committed = current.Snapshot;
+        if (!merge.IsBehind(nowMs) || Math.Abs(nowMs - announcedMs) < AnnounceEveryMs) return;
+        announcedMs = nowMs;
+        for (var to = 0; to < shard.Settings.ShardCount; to++) Send(to, new ProgressReport { Channel = Channel, HasBacklog = true });
+    }
+
+    public void Respond(int to, ProgressRequest request, long nowMs)
+    {
+        requests.NeedsEnds |= brokers.LastMs < nowMs - request.AgeMs && brokers.IsRecent(nowMs);
+        var report = new ProgressReport
+        {
+            Channel = Channel,
+            AskedMs = request.AskedMs,
+            Sequence = shard.Messages.LastSequenceFor(to, Channel),
+            Position = PositionToReport() is { } position ? EventOrder.Of(position with { Index = int.MaxValue }) : null,
+            HasBacklog = committed.HasBacklog || current.Snapshot.HasBacklog,
+            IsBlocked = !brokers.IsRecent(nowMs) || (merge.Wait == WaitReason.Capacity && !shard.IsCommitting),
+        };
+        if (committed.CompleteMs > 0) report.CompleteAgeMs = Math.Max(0, nowMs - committed.CompleteMs);
+        Send(to, report);
+    }
+
+    // A sender that waits for its receivers must not hold them. It reports a position that lets them take its oldest event, and all its
+    // retired events. Timestamps can go back within a partition, so its own position may be too early for that.
+    private OrderKey? PositionToReport()
+    {
+        if (merge.Wait != WaitReason.Receivers) return committed.Position;
+        var oldest = Enumerable.Range(0, shard.Settings.ShardCount).SelectMany(to => shard.Messages.PendingFor(to, Channel).Take(1)).Min(KeyOf);
+        return ((OrderKey?[])[committed.Position, oldest, retiredUntil]).Max();
+    }
+
+    private static OrderKey? KeyOf(OutboxEntry entry) => EventsEnvelope.Parser.ParseFrom(entry.Value).Records[0].Order?.Key;
+
+    private void Send(int to, ProgressReport report)
+    {
+        var message = shard.Messages.NewMessage(to);
+        message.Progress = report;
+        requests.Messages.Add(message);
+    }
+
+    private readonly record struct Snapshot(OrderKey? Position, long CompleteMs, bool HasBacklog);
+}

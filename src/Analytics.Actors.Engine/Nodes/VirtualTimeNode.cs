@@ -1,0 +1,204 @@
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Outputs;
+using Analytics.Actors.Engine.Routing;
+using Analytics.Actors.Engine.Shards;
+using Analytics.Actors.Engine.Sources;
+
+namespace Analytics.Actors.Engine.Nodes;
+
+/// <summary>
+/// Executes the effects of a <see cref="NodeCore"/> on virtual time, without a broker or a database. It is the engine of all offline runs, and
+/// the simulator's reference for the results of a backlog.
+/// </summary>
+internal abstract class VirtualTimeNode
+{
+    private const string StoreId = "000000000000";
+
+    private readonly NodeCore core;
+    private readonly RunBuilder reader;
+    private readonly ShardSettings settings;
+    private readonly Dictionary<TopicPartition, long> nextOffsets = [];
+    private readonly Dictionary<TopicPartition, SourceOpening> sources = [];
+    private readonly HashSet<string> loopedTopics;
+    private readonly bool skipsIdleWork;
+
+    // A message for the core, or an output that returns as a source record.
+    private readonly Queue<(NodeMessage? Message, OutboxEntry? Output)> work = new();
+
+    // The calls that wait for Return and have not reached their timeout. They count as running, because an offline run has no queue.
+    private readonly Dictionary<CallId, (long StartMs, long TimeoutMs)> running = [];
+    private readonly List<ShardEvent> events = [];
+    private readonly List<RoutedRun> runs = [];
+    private readonly LogRecord[] oneRecord = new LogRecord[1];
+
+    /// <param name="skipsIdleWork">
+    /// True for a long history. The runner then omits the checkpoints and sweeps that nothing waits for. Module inputs stay the same, but
+    /// an event that reports expired data may come later.
+    /// </param>
+    /// <param name="divertsViewItems">True to pass the items of OCPP views to the observer as <see cref="ViewItemDiverted"/>. Windows stay
+    /// empty.</param>
+    /// <param name="realTimeMs">The real time if the records are a backlog. With 0, they are live traffic at the virtual time.</param>
+    protected VirtualTimeNode(PipelineConfiguration pipeline, long startMs, int shards, bool skipsIdleWork, bool divertsViewItems, long realTimeMs = 0)
+    {
+        this.skipsIdleWork = skipsIdleWork;
+        // A local result is already in its station's window. Reading it back would only take the offset of another producer's record.
+        loopedTopics = pipeline.SourceTopics.Where(topic => topic.OutputOf is null || !pipeline.IsLocalOutput(topic.Name))
+            .Select(topic => topic.Name)
+            .ToHashSet(StringComparer.Ordinal);
+        NowMs = startMs;
+        settings = new ShardSettings
+        {
+            Pipeline = pipeline, Group = "trace", ShardCount = shards, StoreId = StoreId, DetailedEvents = true,
+            DivertsViewItems = divertsViewItems, OfflineRealTimeMs = realTimeMs, LingerMs = 0,
+        }.WithoutStore();
+        // Outputs are committed at once, so that effects appear together with their cause.
+        core = new NodeCore(
+            new NodeSettings { Shards = settings, CheckpointIntervalMs = skipsIdleWork ? Shard.SweepIntervalMs : 0, UrgentIntervalMs = 0 });
+        reader = new RunBuilder(_ => settings);
+        Handle(new ShardsAssigned(Enumerable.Range(0, shards).Select(shard => new ShardId(shard)).ToList()));
+        Drain();
+    }
+
+    /// <summary>The virtual time in Unix milliseconds.</summary>
+    public long NowMs { get; private set; }
+
+    /// <summary>The effects that are being executed.</summary>
+    protected List<NodeEffect> Effects { get; } = [];
+
+    /// <summary>
+    /// Supplies the outcome of a call for which the observer returned none. Do not call it from a method of the observer.
+    /// </summary>
+    public void Return(CallId call, CallOutcome outcome)
+    {
+        running.Remove(call);
+        Handle(new CallReturned(call, outcome, true));
+        Drain();
+    }
+
+    public void Advance(long ms) => AdvanceTo(NowMs + ms);
+
+    /// <summary>Advances virtual time and fires the timers that become due. An earlier time has no effect.</summary>
+    public void AdvanceTo(long untilMs)
+    {
+        while (core.NextDueMs is { } due && due <= untilMs)
+        {
+            NowMs = Math.Max(NowMs, skipsIdleWork ? AfterIdleSweeps(due, untilMs) : due);
+            foreach (var (call, (startMs, timeoutMs)) in running)
+            {
+                core.Handle(new CallRunning(call, NowMs - startMs), NowMs, Effects);
+                if (NowMs - startMs > timeoutMs) running.Remove(call);
+            }
+
+            Handle(new TimePassed());
+            Drain();
+        }
+
+        NowMs = Math.Max(NowMs, untilMs);
+    }
+
+    /// <summary>Applies a source record at the current virtual time.</summary>
+    protected void Apply(in LogRecord record)
+    {
+        Route(record);
+        Drain();
+    }
+
+    /// <summary>Shows a later record of a lookup to the shards, as a node sees the entries that are already in Kafka.</summary>
+    protected void ReadAhead(in LogRecord record)
+    {
+        foreach (var shard in core.Running) shard.FirstEntries.Read(record, 0);
+    }
+
+    protected Shard? Find(ShardId shard) => core.Find(shard);
+
+    protected abstract void OnEvent(ShardEvent happened);
+
+    /// <summary>Runs a call. Returns null if <see cref="Return"/> supplies the outcome later.</summary>
+    protected abstract CallOutcome? OnCall(ModuleCall call);
+
+    // Of several consecutive sweeps, only the last two matter: one drops the expired entries, and the next one removes the stations that
+    // are empty.
+    private long AfterIdleSweeps(long dueMs, long untilMs)
+    {
+        foreach (var shard in core.Running) untilMs = Math.Min(untilMs, shard.SweepDueMs == dueMs ? shard.TimerDueMs : dueMs);
+        return dueMs + Math.Max(0, (untilMs - dueMs) / Shard.SweepIntervalMs - 1) * Shard.SweepIntervalMs;
+    }
+
+    private void Route(LogRecord record)
+    {
+        var partition = record.Partition;
+        var offset = record.Offset;
+        if (!sources.TryGetValue(partition, out var opening))
+        {
+            sources.Add(partition, opening = new SourceOpening(partition, 0, offset, offset, null, new SourceRules(partition, 0, [new RulesFrom(0, 0)]))
+            {
+                // All shards read a recorded partition that has no shard of its own here. The result is the same.
+                Reader = partition.Partition < settings.ShardCount ? settings.ReaderOf(partition) : null,
+            });
+            Handle(new SourceOpened(opening));
+        }
+
+        var next = nextOffsets.GetValueOrDefault(partition, offset);
+        if (offset < next) return;
+        nextOffsets[partition] = offset + 1;
+        runs.Clear();
+        oneRecord[0] = record;
+        reader.Read(opening, next, oneRecord, offset + 1, offset + 1, runs);
+        Post(new RunArrived(runs.Single()));
+    }
+
+    private void Post(NodeMessage message) => work.Enqueue((message, null));
+
+    private void Drain()
+    {
+        while (work.TryDequeue(out var next))
+        {
+            if (next.Output is not { } entry) Handle(next.Message!);
+            else Route(new LogRecord(
+                entry.Destination, nextOffsets.GetValueOrDefault(entry.Destination), NowMs, entry.Value, Origin: Header.OriginOf(entry)));
+        }
+    }
+
+    private void Handle(NodeMessage message)
+    {
+        Effects.Clear();
+        events.Clear();
+        core.Handle(message, NowMs, Effects);
+        core.Settle(NowMs, Effects);
+        core.TakeEvents(events);
+        foreach (var happened in events) OnEvent(happened);
+        foreach (var effect in Effects) Execute(effect);
+    }
+
+    private void Execute(NodeEffect effect)
+    {
+        if (NullStore.Respond(effect) is { } response) Post(response);
+        switch (effect)
+        {
+            case SendMessage send:
+                Post(new MessageArrived(send.Message));
+                break;
+            case SendOutputs send:
+                foreach (var entry in send.Entries) Send(send, entry);
+                break;
+            case BeginCall begin:
+                if (OnCall(begin.Call) is { } outcome) Post(new CallReturned(begin.Call.Id, outcome, true));
+                else running[begin.Call.Id] = (NowMs, begin.Call.Module.CallTimeoutMs);
+                break;
+            case Warn warn:
+                throw new InvalidOperationException(warn.Text);
+            default:
+                break;
+        }
+    }
+
+    private void Send(SendOutputs send, OutboxEntry entry)
+    {
+        Post(new OutputsSent(send.Shard, send.Epoch, entry.Destination, entry.Sequence));
+        if (loopedTopics.Contains(entry.Destination.Topic)) work.Enqueue((null, entry));
+    }
+}

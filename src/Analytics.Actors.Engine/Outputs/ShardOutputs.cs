@@ -1,0 +1,310 @@
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Records.Binary;
+using Analytics.Actors.Core.Times;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Routing;
+using Google.Protobuf;
+
+namespace Analytics.Actors.Engine.Outputs;
+
+/// <summary>
+/// Collects everything that a shard emits: outcomes for batches, uploads, dead letters, module calls and events for observers. Records and messages
+/// pass through the outbox, so they are sent only after a checkpoint.
+/// </summary>
+internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings settings)
+{
+    private const int FirstReturned = 1_000_000;
+
+    // A key of this size holds any topic name and partition.
+    private const int DeadLetterKeyBytes = 260;
+
+    // The size of an element's protobuf tag and length in its envelope.
+    internal const int PieceOverhead = 8;
+
+    private readonly OutcomeGroups outcomes = new(settings.ConfigurationVersion, settings.EnvelopeBytesMax);
+
+    // The queued messages, by channel and destination shard.
+    private readonly SortedDictionary<TopicPartition, List<Manifest>> manifests = [];
+    private readonly SortedDictionary<TopicPartition, List<RecordEvents>> forwarded = [];
+    private readonly Dictionary<(string Kind, TopicPartition Source), string> channelNames = [];
+
+    public Outbox Outbox { get; } = new();
+    public WriterClaim Claim { get; } = new();
+    public ShardDeadLetters DeadLetters { get; } = new(shard, settings);
+    public List<ModuleCall> Calls { get; } = [];
+    public List<ShardEvent> Events { get; } = [];
+    public RecentOutcomes Recent { get; } = new();
+
+    /// <summary>The clocks that time the shard's module inputs and forwarded events.</summary>
+    public GroupClocks Clocks { get; } = new(settings.ReportsLogEnds ? settings.Pipeline.Groups : null, settings.OfflineRealTimeMs);
+
+    public MergedChannels Channels => field ??= new MergedChannels(settings.Pipeline, Clocks.Groups);
+
+    /// <summary>True if outputs or messages wait for the next checkpoint.</summary>
+    public bool IsWaiting => !outcomes.IsEmpty || IsUrgent;
+
+    /// <summary>Like <see cref="IsWaiting"/>, but without the outcomes, whose time is <see cref="CommitDueMs"/>.</summary>
+    public bool IsUrgent => manifests.Count > 0 || forwarded.Count > 0 || Outbox.IsWaiting;
+
+    /// <summary>The earliest time that was passed to <see cref="CommitBy"/> since the last checkpoint.</summary>
+    public long? CommitDueMs { get; private set; }
+
+    /// <summary>The size of the messages for other shards that are not in the outbox yet, in bytes.</summary>
+    public long ForwardedBytes { get; private set; }
+
+    /// <summary>The shard's settings, with the latest known size limits of the topics.</summary>
+    public ShardSettings Settings { get => settings; set => settings = value; }
+
+    public ShardId Shard => shard;
+    public Epoch Epoch => epoch;
+
+    /// <summary>Requests a checkpoint for something that is needed from this time on.</summary>
+    public void CommitBy(long dueMs) => CommitDueMs = DueTimes.Earlier(CommitDueMs, dueMs);
+
+    public void Raise(ShardEvent shardEvent) => Events.Add(shardEvent);
+
+    /// <summary>Reports that a module's result was stored in its station's window.</summary>
+    public void ReportStored(string station, string topic)
+    {
+        if (settings.DetailedEvents) Raise(new OutputStored(shard, station, topic));
+    }
+
+    /// <summary>Queues an outcome for the shard that owns its batch. The next checkpoint puts the outcome into the outbox.</summary>
+    /// <returns>False if this shard owns the batch.</returns>
+    public bool TryForward(in CommonOutcome common, in StationOutcome own)
+    {
+        if (common.Batch.IsHome) return false;
+        if (!outcomes.TryJoin(common, own))
+        {
+            var (to, source) = (common.Batch.ShardOf(common.Module, settings.ShardCount)!.Value, common.Batch.Source);
+            if (to == shard.Value) return false;
+            outcomes.Begin(DestinationOf(MessageChannel.Batches, source.Topic, source.Partition, to), common, own);
+        }
+
+        ForwardedBytes += own.Result.Length + PieceOverhead;
+        return true;
+    }
+
+    /// <summary>Queues a record's manifest for the shard that owns its batches. The next checkpoint puts the manifest into the outbox.</summary>
+    public void Announce(int to, Manifest manifest)
+    {
+        ForwardedBytes += manifest.CalculateSize();
+        Waiting(manifests, MessageChannel.Batches, manifest.Topic, manifest.Partition, to).Add(manifest);
+    }
+
+    /// <summary>Queues station events for the shard that owns their stations. The next checkpoint puts the events into the outbox.</summary>
+    public void Forward(int to, RecordEvents events)
+    {
+        ForwardedBytes += events.CalculateSize();
+        Waiting(forwarded, MessageChannel.Events, events.Topic, events.Partition, to).Add(events);
+    }
+
+    /// <summary>Queues the event of a device in the channel of a group, which the receiver merges by <see cref="RecordEvents.Order"/>.</summary>
+    public void Forward(int to, RecordEvents events, string group)
+    {
+        ForwardedBytes += events.CalculateSize();
+        var source = MessageChannel.SourceOfGroup(group);
+        var waiting = Waiting(forwarded, MessageChannel.Events, source.Topic, source.Partition, to);
+        var key = events.Order?.Key ?? default;
+        var at = waiting.Count;
+        // The events of one record are not produced in the order of their indexes.
+        while (at > 0 && waiting[at - 1].Order?.Key is { } before && before.Index > key.Index && before with { Index = key.Index } == key) at--;
+        waiting.Insert(at, events);
+    }
+
+    /// <summary>True if outcomes for a batch of another shard wait for the next checkpoint.</summary>
+    public bool HasQueuedOutcomes(string module, string batchId) => outcomes.Contains(module, batchId);
+
+    /// <summary>True if a channel has events whose effects the receiving shard has not yet committed.</summary>
+    public bool HasEventsFor(int to, string channel) =>
+        new TopicPartition(channel, to) is var destination && (forwarded.ContainsKey(destination) || Outbox.HasEntriesFor(destination));
+
+    /// <summary>Adds an output record to the outbox and returns its origin. If the record is too large, writes a dead letter and returns null.</summary>
+    /// <param name="traces">The trace contexts of the records that caused the output.</param>
+    /// <param name="revision">Null for a single result.</param>
+    /// <param name="resultId">Set for a recomputed single result.</param>
+    public Origin? Upload(
+        string topic, string key, byte[] value, string batchId, UploadVersion version, long nowMs, TraceParents traces = default,
+        BatchRevision? revision = null, string? resultId = null)
+    {
+        if (FindExcess(topic, key, value.Length, batchId) is { } excess)
+        {
+            var reason = new Rejection(DeadLetter.UploadTooLarge, $"The upload {excess}.");
+            Reject(DeadLetter.Of(new SourcePartition(topic, 0, 0), -1, 0, "", reason, value, nowMs));
+            return null;
+        }
+
+        var origin = Add(topic, key, value, batchId, nowMs, traces, version, revision, resultId);
+        Raise(new Uploaded(shard, topic, key, value, revision));
+        return origin;
+    }
+
+    /// <summary>Returns null if an upload fits into a record of the topic. Otherwise describes its size and the limit, as the rest of a sentence.</summary>
+    public string? FindExcess(string topic, string key, int valueBytes, string batchId)
+    {
+        var most = settings.UploadBytesMax(topic);
+        if (valueBytes + key.Length + batchId.Length <= most) return null;
+        var limit = most == settings.RecordBytesMax || most == settings.OutputBytesMax ? "maxRecordBytes" : $"max.message.bytes of {topic}";
+        return $"is {valueBytes} bytes, which exceeds the limit of {most} bytes ({limit})";
+    }
+
+    /// <summary>Writes a dead letter to the dead letter topic and to the store.</summary>
+    public void Reject(DeadLetter deadLetter) => Publish(DeadLetters.Add(deadLetter));
+
+    /// <summary>Writes a dead letter that has its id to the dead letter topic.</summary>
+    public void Publish(DeadLetter deadLetter)
+    {
+        var key = $"{deadLetter.Source.Topic}:{deadLetter.Source.Partition}";
+        Add(settings.DeadLetterTopic, key, RecordOf(deadLetter), "", deadLetter.TimeMs, TraceParents.Of(deadLetter.TraceParent));
+        Raise(new DeadLettered(shard, deadLetter));
+    }
+
+    /// <summary>
+    /// Replays a dead letter as a new record. The dead letters of one station share a partition of the replay topic, so they arrive in call order. If the
+    /// station is unknown, the source partition is used as the key.
+    /// </summary>
+    public void Replay(DeadLetter deadLetter, long nowMs)
+    {
+        var record = new ReplayedRecord
+        {
+            From = new ReplayedFrom
+            {
+                Topic = deadLetter.Source.Topic,
+                Incarnation = deadLetter.Source.Incarnation,
+                Partition = deadLetter.Source.Partition,
+                Offset = deadLetter.Offset,
+                Index = deadLetter.Index,
+                Item = deadLetter.Form == RejectedForm.Item,
+                Shard = deadLetter.Id!.Value.Shard.Value,
+                Number = deadLetter.Id.Value.Number,
+            },
+            TimestampMs = deadLetter.RecordTimestampMs,
+            Station = deadLetter.Station,
+            Value = UnsafeByteOperations.UnsafeWrap(deadLetter.Bytes),
+        };
+        var key = deadLetter.Station.Length > 0 ? deadLetter.Station : $"{deadLetter.Source.Topic}:{deadLetter.Source.Partition}";
+        Add(settings.ReplayTopic, key, record.ToByteArray(), "", nowMs, default);
+    }
+
+    /// <summary>
+    /// Forwards the results of calls that an earlier release made to their stations, because uploads are not read back from Kafka. The results of newer
+    /// calls are already stored in their stations.
+    /// </summary>
+    /// <param name="origin">The origin of the upload that reports the results.</param>
+    public void Return(string topic, in Origin origin, IReadOnlyList<KeyValuePair<string, ReadOnlyMemory<byte>>> results, long nowMs)
+    {
+        if (settings.Pipeline.Plans.ReadersOf(topic).IsEmpty) return;
+        for (var index = 0; index < results.Count; index++)
+        {
+            var (station, result) = results[index];
+            var stationEvent =
+                new RecordEvent { Station = station, Index = index, Items = { UnsafeByteOperations.UnsafeWrap(UploadWriter.Item(station, result)) } };
+            // The incarnation gives each shard its own deduplication stream. No real partition reaches such an incarnation number.
+            var returned = new RecordEvents
+            {
+                Topic = topic,
+                Incarnation = FirstReturned + shard.Value,
+                Partition = origin.Partition,
+                Offset = origin.Sequence,
+                PreviousOffset = -1,
+                TimestampMs = nowMs,
+                Rules = settings.ConfigurationVersion,
+            };
+            returned.Events.Add(stationEvent);
+            Forward(Murmur2.Partition(station, settings.ShardCount), returned);
+        }
+    }
+
+    /// <summary>Packs the queued messages for other shards into envelopes and adds them to the outbox. Called when a checkpoint is taken.</summary>
+    public void Pack(long nowMs)
+    {
+        Pack(forwarded, nowMs, records => new EventsEnvelope { Records = { records } });
+        // Manifests go first, because an outcome that finds its batch need not be buffered.
+        Pack(manifests, nowMs, announced => new BatchEnvelope { Manifests = { announced } });
+        if (!outcomes.IsEmpty) PackOutcomes(nowMs);
+        ForwardedBytes = 0;
+        CommitDueMs = null;
+    }
+
+    // The store holds all bytes of a handler's dead letter. Its record holds them only if the topic accepts a record of that size.
+    private byte[] RecordOf(DeadLetter deadLetter)
+    {
+        var whole = deadLetter.ToJson();
+        if (deadLetter.Bytes.Length <= DeadLetter.KeptBytesMax) return whole;
+        var topic = settings.DeadLetterTopic;
+        var most = Math.Min(settings.UncompressedBytesMax(topic), settings.TopicBytesMax.ContainsKey(topic) ? int.MaxValue : ShardSettings.BrokerDefaultBytes);
+        return whole.Length + DeadLetterKeyBytes <= most ? whole : (deadLetter with { Bytes = deadLetter.Bytes[..DeadLetter.KeptBytesMax] }).ToJson();
+    }
+
+    private void Pack<T>(SortedDictionary<TopicPartition, List<T>> channels, long nowMs, Func<IEnumerable<T>, IMessage> envelope) where T : IMessage
+    {
+        if (channels.Count == 0) return;
+        foreach (var (destination, waiting) in channels)
+        {
+            for (var from = 0; from < waiting.Count;)
+            {
+                var bytes = 0;
+                var end = from;
+                for (; end < waiting.Count; end++)
+                {
+                    var size = waiting[end].CalculateSize() + PieceOverhead;
+                    // A receiver applies an entry as a whole, so each event that it merges needs its own entry.
+                    if (end > from && (bytes + size > settings.EnvelopeBytesMax || waiting[end] is RecordEvents { Order: not null })) break;
+                    bytes += size;
+                }
+
+                var packed = waiting.GetRange(from, end - from);
+                from = end;
+                Send(destination, envelope(packed).ToByteArray(), nowMs);
+            }
+        }
+
+        channels.Clear();
+    }
+
+    private void PackOutcomes(long nowMs) => outcomes.Take((destination, envelope) => Send(destination, envelope, nowMs));
+
+    private void Send(TopicPartition destination, byte[] envelope, long nowMs) =>
+        Outbox.Add(new OutboxEntry(destination, Outbox.NextSequence(destination), null, envelope, [], nowMs));
+
+    private List<T> Waiting<T>(SortedDictionary<TopicPartition, List<T>> waiting, string kind, string topic, int partition, int to)
+    {
+        var destination = DestinationOf(kind, topic, partition, to);
+        if (!waiting.TryGetValue(destination, out var queue)) waiting.Add(destination, queue = []);
+        return queue;
+    }
+
+    private TopicPartition DestinationOf(string kind, string topic, int partition, int to)
+    {
+        var source = new TopicPartition(topic, partition);
+        if (!channelNames.TryGetValue((kind, source), out var channel)) channelNames.Add((kind, source), channel = MessageChannel.Of(kind, source));
+        return new TopicPartition(channel, to);
+    }
+
+    private Origin Add(
+        string topic, string key, byte[] value, string batchId, long nowMs, TraceParents traces, UploadVersion? version = null,
+        BatchRevision? revision = null, string? resultId = null)
+    {
+        var keyBytes = System.Text.Encoding.UTF8.GetBytes(key);
+        var destination = new TopicPartition(topic, Murmur2.Partition(keyBytes, settings.PartitionsOf(topic)));
+        var origin = new Origin(settings.StoreId, shard, destination.Partition, Outbox.NextSequence(destination));
+        var written = KeyValuePair.Create(Header.Origin, origin.ToString());
+        KeyValuePair<string, string>[] headers = (version, revision) switch
+        {
+            ({ } code, { } upload) =>
+                [written, new(Header.Batch, batchId), upload.RevisionHeader, upload.CompleteHeader, code.ModuleHeader, code.PipelineHeader],
+            ({ } code, _) when batchId.Length > 0 => [written, new(Header.Batch, batchId), code.ModuleHeader, code.PipelineHeader],
+            ({ } code, _) => [written, code.ModuleHeader, code.PipelineHeader],
+            _ => [written],
+        };
+        if (resultId is not null || revision is { IsRecomputed: true }) headers = [.. headers, new(Header.Recomputed, "true")];
+        if (resultId is not null && batchId.Length == 0) headers = [.. headers, new(Header.ResultId, resultId)];
+        if (traces.Newest is not null) headers = [.. headers, .. traces.All.Select(trace => KeyValuePair.Create(Header.TraceParent, trace))];
+        Outbox.Add(new OutboxEntry(destination, origin.Sequence, keyBytes, value, headers, nowMs));
+        return origin;
+    }
+}

@@ -1,0 +1,76 @@
+using Analytics.Actors.Core.Modules;
+
+namespace Analytics.Actors.Engine.Suspensions;
+
+/// <summary>Runs the probes of one module, one at a time. A probe is a copy of a call, and its shard knows nothing about it.</summary>
+/// <remarks>Invariant: until a probe has returned or timed out, no other call of its station starts. For a batch handler, that applies to its shard.</remarks>
+internal sealed class ProbeRunner(ISupervisorHost host)
+{
+    // A record with a wrong future timestamp must not remain the control forever.
+    private const long ControlLifetimeMs = 60_000;
+
+    private readonly List<ModuleCall> delayed = [];
+    private (ModuleCall Copy, ModuleCall Original)? running;
+    private (CallId Call, ReadOnlyMemory<byte> State, CallOutcome Outcome)? kept;
+
+    // The successful call with the newest record. If it succeeds again, the failures of older or equal records are their own fault.
+    private (ModuleCall Call, long TimeMs)? control;
+
+    public bool IsRunning => running is not null;
+
+    public bool HasSucceededFor(long recordMs) => control?.Call.RecordMs >= recordMs;
+
+    public void Succeeded(ModuleCall call, long nowMs)
+    {
+        if (!HasSucceededFor(call.RecordMs + 1) || nowMs - control?.TimeMs > ControlLifetimeMs) control = (call, nowMs);
+    }
+
+    /// <summary>Returns the outcome of a call that has already succeeded as a probe. A throttled service might reject its repetition forever.</summary>
+    public CallOutcome? OutcomeOf(ModuleCall call) =>
+        // An operator may have reset the private state since the probe began.
+        kept is var (id, state, outcome) && id == call.Id with { Attempt = 0 } && state.Span.SequenceEqual(call.Input.State.Span) ? outcome : null;
+
+    /// <summary>Repeats the control call, unless it must wait for another call of its station.</summary>
+    public void RunControl(IEnumerable<ModuleCall> others)
+    {
+        if (!IsRunning && control is var (call, _) && !others.Any(other => Overlap(other, call))) Start(call);
+    }
+
+    public void Start(ModuleCall call)
+    {
+        // Without an id, the probe is not canceled together with the calls of its shard.
+        running = (call with { Id = default, IsProbe = true, TraceParents = [] }, call);
+        host.Run(running.Value.Copy);
+    }
+
+    /// <summary>Returns the call that the probe has copied, or null if the probe was given up.</summary>
+    public ModuleCall? End(ModuleCall probe, in CallOutcome outcome)
+    {
+        if (running is not var (copy, original) || !ReferenceEquals(copy, probe)) return null;
+        if (outcome.IsSuccess) kept = (original.Id with { Attempt = 0 }, original.Input.State, outcome);
+        Reset(keepsControl: outcome.IsSuccess || !ReferenceEquals(original, control?.Call));
+        return original;
+    }
+
+    /// <summary>Stops waiting for the running probe.</summary>
+    public void Reset(bool keepsControl = false)
+    {
+        if (!keepsControl) control = null;
+        running = null;
+        delayed.ForEach(host.Run);
+        delayed.Clear();
+    }
+
+    /// <summary>Returns true if the call must wait for the running probe. It is then started later.</summary>
+    public bool TryDelay(ModuleCall call)
+    {
+        if (running is not { } probe || !Overlap(probe.Original, call)) return false;
+        delayed.Add(call);
+        return true;
+    }
+
+    public void Abandon(Predicate<ModuleCall> isAbandoned) => delayed.RemoveAll(isAbandoned);
+
+    private static bool Overlap(ModuleCall one, ModuleCall other) =>
+        one.Module.HandlerOf is null ? one.Input.Station == other.Input.Station : one.Id.Shard == other.Id.Shard;
+}
