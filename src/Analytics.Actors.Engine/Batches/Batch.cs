@@ -1,8 +1,6 @@
-using System.Runtime.InteropServices;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Outputs;
 
@@ -22,8 +20,24 @@ internal readonly record struct BatchKey(string Module, string BatchId)
     public string ToEntityKey() => $"{Module}{EntityState.KeySeparator}{BatchId}";
 }
 
+/// <summary>The states of a batch. docs/architecture.md has the diagram.</summary>
+internal enum BatchPhase : byte
+{
+    /// <summary>The manifest has not arrived. The batch buffers early outcomes.</summary>
+    Held,
+
+    /// <summary>The batch waits for the outcomes of its expected stations.</summary>
+    Open,
+
+    /// <summary>The batch has ended, and is retained for late outcomes.</summary>
+    Finished,
+
+    /// <summary>The register no longer has the batch.</summary>
+    Removed,
+}
+
 /// <summary>
-/// The actor for one batch. It waits for one outcome from every expected station, except for stragglers, and then produces one upload.
+/// The actor for one batch. It collects one outcome from every expected station, and produces one upload when <see cref="BatchEndRule"/> ends it.
 /// Outcomes that arrive before the manifest (the list of expected stations) are buffered. Completion counts stations, not messages. After
 /// the batch has finished, late outcomes are uploaded together as the next revision, which contains only them.
 /// </summary>
@@ -34,32 +48,33 @@ internal sealed class Batch(PendingBatch opening, string module)
     /// <summary>How long late outcomes are collected into one revision, in ms.</summary>
     public const long RevisionGatherMs = 1_000;
 
-    /// <summary>No shorter call is a straggler.</summary>
-    public const long StragglerMinMs = 5_000;
+    // No output topic has this partition, so the numbers of handler calls and the sequences of uploads are deduplicated separately.
+    private const int HandlerPartition = 1_000_000;
 
     private BatchMembers members;
+    private BatchRows rows;
 
     // Trace contexts of the outcomes since the last upload. They are not persisted, because the outstanding outcomes carry them again.
     private TraceParents traces;
 
-    // Members with an outstanding outcome, or with an outcome whose manifest has not arrived.
-    private int unsettled;
-
-    // Expected stations with an outstanding outcome.
-    private int waiting;
-
-    // The members that the next checkpoint writes as a delta. If the batch is small or members were removed, it rewrites the whole batch.
-    private List<string>? changed;
-    private bool isReshaped = true;
-
-    // Sizes of the base row and of the delta rows that follow it.
-    private int headBytes, tailRows, tailBytes;
-
-    // The overhead of one delta row in addition to its payload.
-    private const int TailRowBytes = 200;
-
-    // No output topic has this partition, so the numbers of handler calls and the sequences of uploads are deduplicated separately.
-    private const int HandlerPartition = 1_000_000;
+    public Batch(PendingBatch opening, string module, in SavedBatch saved) : this(opening, module)
+    {
+        members = saved.Members;
+        rows = saved.Rows;
+        Phase = saved.Phase;
+        ExpectedCount = saved.ExpectedCount;
+        ResultBytes = saved.ResultBytes;
+        OpenedMs = saved.OpenedMs;
+        DeadlineMs = saved.DeadlineMs;
+        EndedMs = saved.EndedMs;
+        RetainedUntilMs = saved.RetainedUntilMs;
+        Revision = saved.Revision;
+        RevisionDueMs = saved.RevisionDueMs;
+        IsReprocessed = saved.IsReprocessed;
+        RecordMs = saved.RecordMs;
+        SlowestMs = saved.SlowestMs;
+        PipelineVersion = saved.PipelineVersion;
+    }
 
     public BatchKey Key { get; } = new(module, opening.BatchId);
 
@@ -69,13 +84,19 @@ internal sealed class Batch(PendingBatch opening, string module)
     /// <summary>The start of the event-time window, in ms; null for the batch of a single record.</summary>
     public long? WindowStartMs => opening.WindowStartMs;
 
-    /// <summary>
-    /// True if the manifest has arrived and the batch waits for outcomes.
-    /// </summary>
-    public bool IsOpen => HasManifest && !IsFinished;
+    public bool IsWindow => WindowStartMs is not null;
 
-    /// <summary>True if the batch has finished and is retained for late outcomes.</summary>
-    public bool IsFinished => EndedMs > 0;
+    public BatchPhase Phase { get; private set; }
+
+    public bool IsHeld => Phase == BatchPhase.Held;
+    public bool IsOpen => Phase == BatchPhase.Open;
+    public bool IsFinished => Phase == BatchPhase.Finished;
+    public bool IsRemoved => Phase == BatchPhase.Removed;
+
+    public ref readonly BatchMembers Members => ref members;
+
+    /// <summary>The batch reports its changes to its rows, from which the register takes them for a checkpoint.</summary>
+    public ref BatchRows Rows => ref rows;
 
     /// <summary>The stations that an upload may still report, in announcement order.</summary>
     public IEnumerable<BatchMember> Expected => members.Expected;
@@ -84,7 +105,7 @@ internal sealed class Batch(PendingBatch opening, string module)
     /// <summary>
     /// The number of expected stations that have reported. Before the manifest arrives, it counts all stations that have reported.
     /// </summary>
-    public int ReportedCount => HasManifest ? ExpectedCount - waiting : members.Count;
+    public int ReportedCount => IsHeld ? members.Count : ExpectedCount - members.Awaited;
     public long OpenedMs { get; private set; }
 
     /// <summary>The earliest time at which the batch may end without all outcomes, in ms. See <see cref="BatchConfiguration.DeadlineMs"/>.</summary>
@@ -128,27 +149,26 @@ internal sealed class Batch(PendingBatch opening, string module)
     /// Returns true if a late outcome, or a late record of a window, may still arrive. An outstanding outcome has no time limit, because
     /// its call may have to wait for an outage or a backlog to end.
     /// </summary>
-    public bool IsAwaited(long nowMs) => unsettled > 0 || (WindowStartMs is not null && RetainedUntilMs > nowMs);
+    public bool IsAwaited(long nowMs) => members.Unsettled > 0 || (IsWindow && RetainedUntilMs > nowMs);
 
     /// <summary>True if no announced station has an outstanding outcome.</summary>
-    public bool HasAllOutcomes => waiting == 0;
+    public bool HasAllOutcomes => members.Awaited == 0;
 
     /// <summary>When the batch's next timer is due, in ms; null if it only waits for outcomes.</summary>
-    public long? DueMs => !IsFinished ? Wait?.DueMs ?? OverdueMs : RevisionDueMs > 0 ? RevisionDueMs : unsettled > 0 ? null : RetainedUntilMs;
-
-    // Backpressure and diagnostics need the reason for a wait long before a distant deadline.
-    private long OverdueMs => HasManifest && WindowStartMs is null ? Math.Min(DeadlineMs, OpenedMs + StragglerMinMs) : DeadlineMs;
-
-    internal bool HasManifest { get; private set; }
+    public long? DueMs => Phase switch
+    {
+        BatchPhase.Held => DeadlineMs,
+        BatchPhase.Open => Wait?.DueMs ?? BatchEndRule.OverdueMsOf(this),
+        BatchPhase.Finished when RevisionDueMs > 0 => RevisionDueMs,
+        BatchPhase.Finished when members.Unsettled == 0 => RetainedUntilMs,
+        _ => null,
+    };
 
     /// <summary>The time for which the batch's timer is scheduled; null if it is not scheduled.</summary>
     internal long? ScheduledMs { get; set; }
 
     /// <summary>The batch's index in the list of unsorted timers; -1 if it is not in the list.</summary>
     internal int TimerIndex { get; set; } = -1;
-
-    /// <summary>True if the register has removed the batch.</summary>
-    internal bool IsRemoved { get; set; }
 
     /// <summary>The number of stations that this batch contributes to the register's retention limit.</summary>
     internal int RetainedStations { get; set; }
@@ -157,17 +177,15 @@ internal sealed class Batch(PendingBatch opening, string module)
     /// <summary>The bytes that this batch contributes to the register's limit on open batches.</summary>
     internal int Weight { get; set; }
 
-    /// <summary>Returns the own time from which a call is a straggler.</summary>
-    public static long StragglerMsFor(long slowestMs) => Math.Max(StragglerMinMs, 2 * slowestMs);
-
     /// <summary>Opens the batch of a single record with the stations of its manifest.</summary>
     public void Open(IReadOnlyList<string> stations, BatchConfiguration configuration, long nowMs)
     {
         Begin(nowMs, nowMs + configuration.DeadlineMs);
-        isReshaped = true;
+        rows.Reshaped();
         members.Reserve(stations.Count);
-        for (var index = 0; index < stations.Count; index++) Announce(stations[index], 1);
-        DropUnannounced();
+        for (var index = 0; index < stations.Count; index++) Announce(stations[index]);
+        var hasUnannounced = members.Count > members.Expected.Count;
+        if (hasUnannounced) members.Keep(static _ => true);
     }
 
     /// <summary>Opens the batch without a manifest. The stations that have reported are the only expected ones.</summary>
@@ -175,8 +193,12 @@ internal sealed class Batch(PendingBatch opening, string module)
         Open([.. members.All.ToArray().Select(member => member.Station)], configuration, nowMs);
 
     /// <summary>Expects the absent outcomes from a repetition of the record, after an operator has set the position back.</summary>
-    public void Reannounce(SourcePartition source, long offset) =>
-        (opening, Wait, isReshaped) = (opening with { Source = source, Offset = offset }, null, true);
+    public void Reannounce(SourcePartition source, long offset)
+    {
+        opening = opening with { Source = source, Offset = offset };
+        Wait = null;
+        rows.Reshaped();
+    }
 
     /// <summary>Records that the absent outcomes will never arrive.</summary>
     public void GiveUp()
@@ -185,7 +207,7 @@ internal sealed class Batch(PendingBatch opening, string module)
         {
             if (!member.IsAwaited) continue;
             if (member.Reported == 0) member.Outcome = Outcome.Nothing;
-            Count(ref member, 0, member.Announced - member.Reported);
+            SetCounts(ref member, member.Announced, reported: member.Announced);
         }
     }
 
@@ -208,32 +230,32 @@ internal sealed class Batch(PendingBatch opening, string module)
     {
         // The deadline of a future window runs from the window's start.
         var deadlineMs = Math.Max(nowMs, WindowStartMs ?? nowMs) + configuration.DeadlineMs;
-        if (!HasManifest) Begin(nowMs, deadlineMs);
-        else if (!IsFinished && !isClosed) DeadlineMs = deadlineMs;
+        if (IsHeld) Begin(nowMs, deadlineMs);
+        else if (IsOpen && !isClosed) DeadlineMs = deadlineMs;
         // The responses so far do not cover this record. Late records must not postpone an explicit deadline, however.
         if (isClosed && configuration.HasDeadline) Wait?.Outstanding = null;
         else Wait = null;
-        // The outcomes of a late record may have arrived before its manifest.
-        foreach (var station in stations) PlanRevision(Announce(station, 1), nowMs);
+        foreach (var station in stations)
+        {
+            ref var member = ref Announce(station);
+            // The outcomes of a late record may have arrived before its manifest.
+            PlanRevision(member, nowMs);
+        }
     }
 
     /// <summary>Accepts an outcome. Returns false if it is unexpected or a duplicate.</summary>
     public bool Accept(BatchOutcome outcome, in StationOutcome own, long nowMs)
     {
         var index = members.IndexOf(own.Station);
-        if (WindowStartMs is null && (index >= 0 ? members.All[index].Reported > 0 : HasManifest)) return false;
-        if (index < 0) index = members.Include(own.Station);
-        ref var member = ref members.All[index];
-        Count(ref member, 0, 1);
-        // A result replaces any earlier outcome, and only another result replaces a result.
-        if (outcome.Outcome == Outcome.Result || BatchMember.Rank(outcome.Outcome) > BatchMember.Rank(member.Outcome))
+        var isDuplicate = index >= 0 && members.All[index].Reported > 0;
+        var isUnexpected = index < 0 && !IsHeld;
+        if (!IsWindow && (isDuplicate || isUnexpected)) return false;
+
+        ref var member = ref index >= 0 ? ref members.All[index] : ref members.Include(own.Station);
+        SetCounts(ref member, member.Announced, member.Reported + 1);
+        if (member.IsReplacedBy(outcome.Outcome))
         {
-            member.Outcome = outcome.Outcome;
-            member.Result = outcome.Outcome == Outcome.Result ? own.Result : default;
-            member.Detail = outcome.Outcome == Outcome.Result ? outcome.Version : outcome.Reason;
-            member.IsUploaded = false;
-            member.IsKept = outcome.Kept;
-            member.ForecastStartMs = outcome.HasForecastStartMs ? outcome.ForecastStartMs : null;
+            member.Replace(outcome, own);
             if (outcome.HasPipelineVersion) PipelineVersion = Math.Max(PipelineVersion ?? 0, outcome.PipelineVersion);
         }
 
@@ -247,19 +269,11 @@ internal sealed class Batch(PendingBatch opening, string module)
         return true;
     }
 
-    /// <summary>Returns true if all stations have reported, or the share that the module's completeAt requires.</summary>
-    public bool IsComplete(BatchConfiguration configuration)
-    {
-        if (!HasManifest) return false;
-        if (unsettled == 0) return true;
-        // The epsilon makes 0.55 of 100 equal 55, although the floating-point product is slightly larger.
-        return configuration.CompleteAt is { } share && ReportedCount >= Math.Ceiling(share * ExpectedCount - 1e-9);
-    }
-
     /// <summary>Finishes the batch and produces its upload, unless it has no result. Returns the number of results.</summary>
     public int Finish(ModuleConfiguration configuration, ShardOutputs outputs, IBatchHandlers handlers, long nowMs)
     {
-        isReshaped = true;
+        MoveTo(BatchPhase.Finished);
+        rows.Reshaped();
         EndedMs = nowMs;
         Wait = null;
         RetainedUntilMs = nowMs + configuration.Batch.RetentionMs;
@@ -268,221 +282,112 @@ internal sealed class Batch(PendingBatch opening, string module)
 
     /// <summary>
     /// Uploads the outcomes that no earlier upload has reported, if there are any. The first upload requires at least one result, so a
-    /// batch with only errors is not uploaded. If the module has a batch handler, the upload goes to the handler instead of the outbox.
+    /// batch with only errors is not uploaded. Returns the number of results.
     /// </summary>
     public int Upload(ModuleConfiguration configuration, ShardOutputs outputs, IBatchHandlers handlers, long nowMs)
     {
-        SmallList<KeyValuePair<string, ReadOnlyMemory<byte>>> results = default;
-        List<KeyValuePair<string, ReadOnlyMemory<byte>>>? returned = null;
-        SmallList<string> failed = default, missing = default;
-        foreach (ref readonly var member in members.Expected.AsSpan())
-        {
-            if (member.IsUploaded) continue;
-            if (member is { Outcome: Outcome.Result, IsKept: false })
-                (returned ??= []).Add(KeyValuePair.Create(member.Station, member.Result));
-            if (member.Outcome == Outcome.Result) results.Add(KeyValuePair.Create(member.Station, member.Result));
-            else if (member.Outcome == Outcome.Error) failed.Add(member.Station);
-            else missing.Add(member.Station);
-        }
-
+        Invariant.Require(IsFinished);
         RevisionDueMs = 0;
-        if (results.Count == 0 && (Revision == 0 || failed.Count == 0)) return 0;
+        var content = new UnreportedOutcomes(members.Expected);
+        var revisesWithErrors = Revision > 0 && content.Failed.Count > 0;
+        if (content.Results.Count == 0 && !revisesWithErrors) return 0;
+
         Revision++;
-        var provenance = NextProvenance();
-        var value = UploadWriter.Batch(
-            Key.BatchId, Key.Module, configuration.UploadFormat, results, ExpectedCount, failed, missing, Revision, provenance, nowMs,
-            IsReprocessed, isComplete: configuration.Handler is null ? null : HasAllOutcomes);
-        if (Revision > 1) outputs.Raise(new BatchRevised(outputs.Shard, Key.Module, Key.BatchId, Revision, results.Count, failed.Count));
-        // The call of a handler has no origin, so its number takes the place of the upload's sequence.
-        (var sent, Revision) = configuration.Handler is null
-            ? new BatchUpload(configuration.OutputTopic, Key.BatchId, value, new BatchRevision(Revision, HasAllOutcomes), UploadVersion.Of(provenance), traces)
-                .Send(outputs, nowMs)
-            : (new Origin("", outputs.Shard, HandlerPartition, handlers.Add(configuration, this, value, traces, nowMs)), Revision);
-        if (sent is { } origin && returned is not null) outputs.Return(configuration.OutputTopic, origin, returned, nowMs);
+        if (Revision > 1) outputs.Raise(new BatchRevised(outputs.Shard, Key.Module, Key.BatchId, Revision, content.Results.Count, content.Failed.Count));
+        var origin = configuration.Handler is null
+            ? SendToOutbox(content, configuration, outputs, nowMs)
+            : SendToHandler(content, configuration, outputs.Shard, handlers, nowMs);
+        if (origin is not null && content.Unkept is not null) outputs.Return(configuration.OutputTopic, origin.Value, content.Unkept, nowMs);
+
         traces = default;
         IsReprocessed = false;
         PipelineVersion = null;
         DropUploaded();
-        return results.Count;
+        return content.Results.Count;
     }
 
-    /// <summary>
-    /// Adds the rows for a checkpoint: the whole batch or, for a large batch, a delta row with the changes since the last call.
-    /// </summary>
-    internal void Save(List<EntityState> rows, int wholeBytesMax, BatchStateWriter writer)
+    public void Remove() => MoveTo(BatchPhase.Removed);
+
+    private void MoveTo(BatchPhase next)
     {
-        var delta = TakeChanged();
-        if (isReshaped || headBytes <= wholeBytesMax || tailBytes >= headBytes)
+        Phase = (Phase, next) switch
         {
-            DeleteTail(rows);
-            var state = Save(writer);
-            rows.Add(new EntityState(EntityKind.Batch, Key.ToEntityKey(), state));
-            headBytes = state.Length;
-            tailBytes = 0;
-            isReshaped = headBytes <= wholeBytesMax;
-        }
-        else
-        {
-            var state = writer.Write(this, delta);
-            rows.Add(new EntityState(EntityKind.Batch, BatchStateMessage.TailKey(Key, tailRows++), state));
-            tailBytes += state.Length + TailRowBytes;
-        }
+            (BatchPhase.Held, BatchPhase.Open) => next,
+            (BatchPhase.Open, BatchPhase.Finished) => next,
+            (not BatchPhase.Removed, BatchPhase.Removed) => next,
+            _ => throw new InvalidOperationException($"Batch {Key.BatchId} of module {Key.Module} cannot change from {Phase} to {next}."),
+        };
     }
 
-    /// <summary>Returns the base row. It lists the expected members first, then those whose manifest has not arrived.</summary>
-    internal byte[] Save(BatchStateWriter? writer = null) => (writer ?? new BatchStateWriter()).Write(this, members.All);
-
-    /// <summary>Adds the deletions of the batch's rows to a checkpoint.</summary>
-    internal void Delete(List<EntityState> rows)
+    // Returns null if the upload has become a dead letter.
+    private Origin? SendToOutbox(in UnreportedOutcomes content, ModuleConfiguration configuration, ShardOutputs outputs, long nowMs)
     {
-        if (headBytes == 0) return;
-        DeleteTail(rows);
-        rows.Add(new EntityState(EntityKind.Batch, Key.ToEntityKey(), null));
+        var provenance = content.ProvenanceOf(PipelineVersion, RecordMs);
+        var value = Write(content, configuration, provenance, nowMs);
+        var revision = new BatchRevision(Revision, HasAllOutcomes);
+        var upload = new BatchUpload(configuration.OutputTopic, Key.BatchId, value, revision, UploadVersion.Of(provenance), traces);
+        var (origin, lastRevision) = upload.Send(outputs, nowMs);
+        // A divided upload uses one revision for each part.
+        Revision = lastRevision;
+        return origin;
     }
 
-    /// <summary>Restores one stored row. Pass the base row first, then the delta rows in order.</summary>
-    internal void Restore(BatchState state, int bytes, bool isTail)
+    // The call of a handler has no origin, so its number takes the place of the upload's sequence.
+    private Origin SendToHandler(in UnreportedOutcomes content, ModuleConfiguration configuration, ShardId shard, IBatchHandlers handlers, long nowMs)
     {
-        if (isTail)
-        {
-            tailRows++;
-            tailBytes += bytes + TailRowBytes;
-        }
-        else
-        {
-            headBytes = bytes;
-        }
-
-        isReshaped = true;
-        foreach (var saved in state.Outcomes)
-        {
-            var index = members.Include(saved.Station);
-            ref var member = ref members.All[index];
-            Count(ref member, 0, (saved.OutcomeCount == 0 ? 1 : saved.OutcomeCount) - member.Reported);
-            member.Outcome = (Outcome)saved.Outcome;
-            member.Result = saved.Result.Memory;
-            ResultBytes += saved.Result.Length;
-            member.IsUploaded = saved.Uploaded;
-            member.IsKept = saved.Kept;
-            member.Detail = member.Outcome != Outcome.Result ? saved.Reason : saved.HasVersion ? saved.Version : state.Version;
-            member.ForecastStartMs = saved.HasForecastStartMs ? saved.ForecastStartMs : null;
-        }
-
-        if (state.ManifestSeen) Begin(state.OpenedMs, state.DeadlineMs);
-        else Hold(state.DeadlineMs);
-        for (var index = 0; index < state.Expected.Count; index++)
-        {
-            var times = index < state.Announced.Count ? state.Announced[index] : 1;
-            Announce(state.Expected[index], times - (members.IndexOf(state.Expected[index]) is >= 0 and var known ? members.All[known].Announced : 0));
-        }
-
-        isReshaped = false;
-        if (state.ExpectedCount > 0) ExpectedCount = state.ExpectedCount;
-        EndedMs = state.EndedMs;
-        RetainedUntilMs = state.RetainedUntilMs;
-        Revision = state.Revision;
-        RevisionDueMs = state.RevisionDueMs;
-        IsReprocessed = state.Reprocessed;
-        RecordMs = state.RecordMs;
-        SlowestMs = state.SlowestMs;
-        PipelineVersion = state.HasPipelineVersion ? state.PipelineVersion : null;
+        var value = Write(content, configuration, content.ProvenanceOf(PipelineVersion, RecordMs), nowMs);
+        var number = handlers.Add(configuration, this, value, traces, nowMs);
+        return new Origin("", shard, HandlerPartition, number);
     }
 
-    private Provenance NextProvenance()
-    {
-        string? version = null;
-        List<KeyValuePair<string, string>>? others = null;
-        long? startMs = null;
-        List<KeyValuePair<string, long?>>? otherStarts = null;
-        foreach (ref readonly var member in members.Expected.AsSpan())
-        {
-            if (!member.HasResult) continue;
-            if (version is null) startMs = member.ForecastStartMs;
-            if (member.Detail != (version ??= member.Detail)) (others ??= []).Add(KeyValuePair.Create(member.Station, member.Detail));
-            if (member.ForecastStartMs != startMs) (otherStarts ??= []).Add(KeyValuePair.Create(member.Station, member.ForecastStartMs));
-        }
-
-        return new Provenance(
-            version, PipelineVersion, RecordMs) { OtherVersions = others, ForecastStartMs = startMs, OtherForecastStarts = otherStarts };
-    }
-
-    private void DeleteTail(List<EntityState> rows)
-    {
-        for (var row = 0; row < tailRows; row++) rows.Add(new EntityState(EntityKind.Batch, BatchStateMessage.TailKey(Key, row), null));
-        tailRows = 0;
-    }
+    private byte[] Write(in UnreportedOutcomes content, ModuleConfiguration configuration, in Provenance provenance, long nowMs) =>
+        UploadWriter.Batch(
+            Key.BatchId, Key.Module, configuration.UploadFormat, content.Results, ExpectedCount, content.Failed, content.Missing, Revision, provenance, nowMs,
+            IsReprocessed, isComplete: configuration.Handler is null ? null : HasAllOutcomes);
 
     private void Begin(long nowMs, long deadlineMs)
     {
-        HasManifest = true;
+        MoveTo(BatchPhase.Open);
         OpenedMs = nowMs;
         DeadlineMs = deadlineMs;
     }
 
-    private ref BatchMember Announce(string station, int times)
+    private ref BatchMember Announce(string station)
     {
         ref var member = ref members.Expect(station);
         if (member.Announced == 0) ExpectedCount++;
-        Count(ref member, times, 0);
+        SetCounts(ref member, member.Announced + 1, member.Reported);
         return ref member;
     }
 
-    private void Count(ref BatchMember member, int announced, int reported)
+    private void SetCounts(ref BatchMember member, int announced, int reported)
     {
-        var wasUnsettled = member.Announced != member.Reported;
-        var wasWaiting = member.Announced > member.Reported;
-        if (!isReshaped && !member.IsChanged)
-        {
-            member.IsChanged = true;
-            (changed ??= []).Add(member.Station);
-        }
-
-        member.Announced += announced;
-        member.Reported += reported;
-        unsettled += (member.Announced != member.Reported ? 1 : 0) - (wasUnsettled ? 1 : 0);
-        waiting += (member.Announced > member.Reported ? 1 : 0) - (wasWaiting ? 1 : 0);
-    }
-
-    private ReadOnlySpan<BatchMember> TakeChanged()
-    {
-        if (changed is null) return [];
-        List<BatchMember> taken = new(changed.Count);
-        foreach (var station in changed)
-        {
-            if (members.IndexOf(station) is not (>= 0 and var index)) continue;
-            members.All[index].IsChanged = false;
-            taken.Add(members.All[index]);
-        }
-
-        changed = null;
-        return CollectionsMarshal.AsSpan(taken);
-    }
-
-    private void DropUnannounced()
-    {
-        if (members.Count == members.Expected.Count) return;
-        unsettled -= members.Count - members.Expected.Count;
-        members.Keep(static _ => true);
+        rows.MemberChanged(ref member);
+        members.SetCounts(ref member, announced, reported);
+        Invariant.Require(members.Awaited <= ExpectedCount);
     }
 
     private void PlanRevision(in BatchMember member, long nowMs)
     {
-        if (!IsFinished || RevisionDueMs > 0 || member.Announced == 0 || member.IsUploaded) return;
-        if (member.Outcome == Outcome.Result || (member.Outcome == Outcome.Error && Revision > 0)) RevisionDueMs = nowMs + RevisionGatherMs;
+        if (!IsFinished || RevisionDueMs > 0) return;
+        var isUnreported = member.Announced > 0 && !member.IsUploaded;
+        var revisesWithError = member.Outcome == Outcome.Error && Revision > 0;
+        var needsUpload = member.Outcome == Outcome.Result || revisesWithError;
+        if (isUnreported && needsUpload) RevisionDueMs = nowMs + RevisionGatherMs;
     }
 
     // In the batch of a single record, a station reports once and can be removed. In a window it may report again, so only its result is
     // dropped.
     private void DropUploaded()
     {
-        isReshaped = true;
-        if (WindowStartMs is null)
+        rows.Reshaped();
+        if (!IsWindow)
         {
             members.Keep(static member => member.Outcome is not (Outcome.Result or Outcome.Error));
             return;
         }
 
         foreach (ref var member in members.Expected.AsSpan())
-            if (member.Outcome is Outcome.Result or Outcome.Error) (member.IsUploaded, member.Result, member.Detail) = (true, default, "");
+            if (member.Outcome is Outcome.Result or Outcome.Error) member.MarkUploaded();
     }
 }

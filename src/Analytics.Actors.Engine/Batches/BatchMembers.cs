@@ -17,6 +17,12 @@ internal struct BatchMembers
 
     public int Count { get; private set; }
 
+    /// <summary>The number of members with an outstanding outcome.</summary>
+    public int Awaited { get; private set; }
+
+    /// <summary>The number of members with an outstanding outcome, or with an outcome whose manifest has not arrived.</summary>
+    public int Unsettled { get; private set; }
+
     public readonly Span<BatchMember> All => members.AsSpan(0, Count);
 
     /// <summary>The announced members.</summary>
@@ -40,20 +46,17 @@ internal struct BatchMembers
         else indexes.EnsureCapacity(capacity);
     }
 
-    /// <summary>Returns the station's position in <see cref="All"/>, and adds a member if the station has none.</summary>
-    public int Include(string station)
+    /// <summary>Returns the station's member, and adds one if the station has none.</summary>
+    public ref BatchMember Include(string station)
     {
-        if (IndexOf(station) is >= 0 and var known) return known;
-        if (Count == (members?.Length ?? 0)) Reserve(Math.Max(1, 2 * Count));
-        members![Count] = new BatchMember(station);
-        indexes?.Add(station, Count);
-        return Count++;
+        var index = Add(station);
+        return ref members![index];
     }
 
     /// <summary>Returns the station's member after making it one of the <see cref="Expected"/>.</summary>
     public ref BatchMember Expect(string station)
     {
-        var index = Include(station);
+        var index = Add(station);
         if (index < expectedCount) return ref members![index];
         if (index > expectedCount)
         {
@@ -65,14 +68,50 @@ internal struct BatchMembers
         return ref members![expectedCount++];
     }
 
+    /// <summary>Sets the numbers of a member's announcements and outcomes.</summary>
+    public void SetCounts(ref BatchMember member, int announced, int reported)
+    {
+        Invariant.Require(announced >= 0 && reported >= 0);
+        Tally(member, -1);
+        member.Announced = announced;
+        member.Reported = reported;
+        Tally(member, 1);
+        Invariant.Require(0 <= Awaited && Awaited <= Unsettled && Unsettled <= Count);
+    }
+
     /// <summary>Keeps only the expected members that match.</summary>
     public void Keep(Predicate<BatchMember> matches)
     {
         var kept = 0;
-        foreach (ref readonly var member in Expected.AsSpan())
-            if (matches(member)) members![kept++] = member;
-        (members, indexes, Count, expectedCount) = (kept == 0 ? null : members![..kept], null, kept, kept);
+        for (var index = 0; index < Count; index++)
+        {
+            var member = members![index];
+            if (index < expectedCount && matches(member)) members[kept++] = member;
+            else Tally(member, -1);
+        }
+
+        members = kept == 0 ? null : members![..kept];
+        indexes = null;
+        Count = kept;
+        expectedCount = kept;
         if (kept > UnindexedMax) BuildIndex();
+        Invariant.Require(0 <= Awaited && Awaited <= Unsettled && Unsettled <= Count);
+    }
+
+    // Returns the station's position, which is new if the station has none.
+    private int Add(string station)
+    {
+        if (IndexOf(station) is >= 0 and var known) return known;
+        if (Count == (members?.Length ?? 0)) Reserve(Math.Max(1, 2 * Count));
+        members![Count] = new BatchMember(station);
+        indexes?.Add(station, Count);
+        return Count++;
+    }
+
+    private void Tally(in BatchMember member, int step)
+    {
+        if (member.IsAwaited) Awaited += step;
+        if (member.Announced != member.Reported) Unsettled += step;
     }
 
     private void BuildIndex()
@@ -120,13 +159,34 @@ internal struct BatchMember(string station)
     /// <summary>True if the station has stored the result in its own window of the output topic.</summary>
     public bool IsKept { get; set; }
 
-    /// <summary>True if the batch has listed the member for its next delta row.</summary>
+    /// <summary>True if <see cref="BatchRows"/> has listed the member for its next delta row.</summary>
     public bool IsChanged { get; set; }
 
     /// <summary>True if an announcement has no outcome yet.</summary>
     public readonly bool IsAwaited => Announced > Reported;
 
-    public static int Rank(Outcome outcome) => outcome switch
+    /// <summary>Returns true if this outcome takes the place of the member's. A result replaces any outcome, and only a result replaces a result.</summary>
+    public readonly bool IsReplacedBy(Outcome next) => next == Outcome.Result || Rank(next) > Rank(Outcome);
+
+    public void Replace(BatchOutcome next, in StationOutcome own)
+    {
+        var isResult = next.Outcome == Outcome.Result;
+        Outcome = next.Outcome;
+        Result = isResult ? own.Result : default;
+        Detail = isResult ? next.Version : next.Reason;
+        IsUploaded = false;
+        IsKept = next.Kept;
+        ForecastStartMs = next.HasForecastStartMs ? next.ForecastStartMs : null;
+    }
+
+    public void MarkUploaded()
+    {
+        IsUploaded = true;
+        Result = default;
+        Detail = "";
+    }
+
+    private static int Rank(Outcome outcome) => outcome switch
     {
         Outcome.Result => 3,
         Outcome.Error => 2,

@@ -9,7 +9,7 @@ using Analytics.Actors.Engine.Routing;
 namespace Analytics.Actors.Engine.Batches;
 
 /// <summary>
-/// Holds the batches of one shard. A manifest opens a batch, and outcomes, event time or a review finish it. A finished batch is retained for late
+/// Holds the batches of one shard. A manifest opens a batch, and <see cref="BatchEndRule"/> ends it. A finished batch is retained for late
 /// outcomes, which are uploaded as its next revision. An outcome is too late if its batch was removed, or if the retention has ended and the call itself
 /// ran longer than the retention. Such an outcome is counted, and its result becomes a dead letter.
 /// </summary>
@@ -60,7 +60,7 @@ internal sealed class BatchRegister(
     /// <summary>Returns true if the outcome belongs to a record that this shard has not read, and no batch buffers outcomes for it yet.</summary>
     public bool IsEarly(BatchOutcome outcome) =>
         Find(new BatchKey(outcome.Module, outcome.BatchId)) is null
-        && isAhead(new SourcePartition(outcome.Topic, outcome.Incarnation, outcome.Partition), outcome.Offset);
+        && isAhead(SourceOf(outcome), outcome.Offset);
 
     /// <summary>The batches that wait for outcomes or for their manifest.</summary>
     public IReadOnlyDictionary<BatchKey, Batch> Batches => batches;
@@ -92,8 +92,8 @@ internal sealed class BatchRegister(
         else
         {
             batches.Add(batch.Key, batch);
-            if (!batch.IsOpen) held.Add(batch);
-            else if (batch.WindowStartMs is not null) ClockOf(batch).Open.Add(batch);
+            if (batch.IsHeld) held.Add(batch);
+            else if (batch.IsWindow) ClockOf(batch).Open.Add(batch);
         }
 
         Schedule(batch);
@@ -127,7 +127,7 @@ internal sealed class BatchRegister(
 
             batch.Open(manifest.Stations, settings.BatchOf(module, manifest.Topic), nowMs);
             Opened(batch);
-            if (batch.IsComplete(module.Batch)) End(batch, module, null, nowMs);
+            if (IsComplete(batch, module)) End(batch, module, null, nowMs);
         }
 
         if (manifest.Windows.Count > 0) AddToWindows(manifest, source, nowMs);
@@ -150,41 +150,24 @@ internal sealed class BatchRegister(
     /// <param name="isHome">True if the station is in this shard and opened the batch itself.</param>
     public void AddOutcome(BatchOutcome outcome, in StationOutcome own, bool isHome, long nowMs)
     {
-        // The outcomes of a batch arrive in groups.
-        var isRepeat = last is { IsRemoved: false } && last.Key.BatchId == outcome.BatchId && last.Key.Module == outcome.Module;
-        var key = isRepeat ? last!.Key : new BatchKey(outcome.Module, outcome.BatchId);
-        var source = new SourcePartition(outcome.Topic, outcome.Incarnation, outcome.Partition);
-        var batch = last = isRepeat ? last : Find(key);
-        if (batch is null)
-        {
-            // The module was removed, together with its pending batches.
-            if (isHome && !settings.Pipeline.Modules.ContainsKey(outcome.Module)) return;
-            var manifests = dedupOffsets.Find(log, source);
-            var isForgotten = outcome.HasWindowStartMs && outcome.WindowStartMs < ClockOf(outcome.Module, outcome.Topic, nowMs).ForgottenMs;
-            if (isHome || isForgotten || (manifests is not null && manifests.Highest.Offset >= outcome.Offset))
-            {
-                RejectLate(outcome, own, source, nowMs);
-                return;
-            }
-
-            held.Add(batch = Add(
-                new PendingBatch(outcome.BatchId, source, outcome.Offset, outcome.HasWindowStartMs ? outcome.WindowStartMs : null), key.Module));
-            Hold(batch, nowMs);
-        }
-
+        var batch = FindFor(outcome) ?? HoldFor(outcome, own, isHome, nowMs);
+        if (batch is null) return;
+        var key = batch.Key;
         settings.Pipeline.Modules.TryGetValue(key.Module, out var module);
         // Only the module's own run time can make an outcome too late. Time spent in a queue does not count.
-        var isLate = batch.IsFinished && batch.RetainedUntilMs <= nowMs && own.TookMs > module?.Batch.RetentionMs;
-        if (!batch.Accept(isLate ? new BatchOutcome { Outcome = Outcome.Nothing } : outcome, own, nowMs)) return;
+        var isExpired = batch.IsFinished && batch.RetainedUntilMs <= nowMs;
+        var isLate = isExpired && own.TookMs > module?.Batch.RetentionMs;
+        var counted = isLate ? new BatchOutcome { Outcome = Outcome.Nothing } : outcome;
+        if (!batch.Accept(counted, own, nowMs)) return;
         Changed(batch);
         outputs.Raise(new OutcomeAccepted(outputs.Shard, key.Module, key.BatchId, own.Station));
-        if (isLate) RejectLate(outcome, own, source, nowMs);
+        if (isLate) RejectLate(outcome, own, nowMs);
         if (module is null)
         {
             // No revision is uploaded for a removed module.
             if (!batch.IsFinished) return;
             Remove(batch);
-            RejectLate(outcome, own, source, nowMs);
+            RejectLate(outcome, own, nowMs);
             return;
         }
 
@@ -194,38 +177,16 @@ internal sealed class BatchRegister(
         else if (batch.Wait is not null || batch.ResultBytes > batch.Weight) Schedule(batch);
     }
 
-    /// <summary>Reviews the overdue batches, uploads due revisions, and removes batches whose retention has ended.</summary>
-    /// <param name="review">Must call <see cref="End"/>, or <see cref="Schedule"/> with a later time.</param>
-    public void TimePassed(Action<Batch, ModuleConfiguration, long> review, long nowMs)
-    {
-        while (timers.FirstDue(nowMs) is { } due)
-        {
-            var batch = Find(due)!;
-            settings.Pipeline.Modules.TryGetValue(batch.Key.Module, out var module);
-            if (!batch.HasManifest)
-            {
-                OnManifestTimeout(batch, module, nowMs);
-            }
-            else if (batch.IsFinished)
-            {
-                if (batch.RevisionDueMs > 0 && module is not null)
-                {
-                    outputs.Raise(new TimerFired(outputs.Shard, "revision", batch.Key.BatchId));
-                    Revise(batch, module, nowMs);
-                }
+    /// <summary>Returns the batch whose timer has been due for the longest time, or null. The caller must end the batch or move its timer.</summary>
+    public Batch? FindDue(long nowMs) => timers.FirstDue(nowMs) is { } key ? Find(key) : null;
 
-                if (module is null || !batch.IsAwaited(nowMs)) Remove(batch);
-                else Schedule(batch);
-            }
-            else if (module is null)
-            {
-                End(batch, null, SplitCause.RemovedModule, nowMs);
-            }
-            else
-            {
-                review(batch, module, nowMs);
-            }
-        }
+    /// <summary>Handles the timer of a batch that has no outcomes to wait for, because it is not open or its module was removed.</summary>
+    public void FireTimer(Batch batch, ModuleConfiguration? module, long nowMs)
+    {
+        Invariant.Require(!batch.IsOpen || module is null);
+        if (batch.IsHeld) OnManifestTimeout(batch, module, nowMs);
+        else if (batch.IsFinished) OnRetentionTimer(batch, module, nowMs);
+        else End(batch, null, SplitCause.RemovedModule, nowMs);
     }
 
     /// <summary>Records that the parts of a divided upload have used the revisions up to this one.</summary>
@@ -241,7 +202,7 @@ internal sealed class BatchRegister(
         foreach (var batch in batches.Values.Concat(finished.Values))
         {
             if (!settings.Pipeline.Modules.TryGetValue(batch.Key.Module, out var module)) continue;
-            var waitMs = batch.HasManifest ? settings.BatchOf(module, batch.Opening.Source.Topic).DeadlineMs : HeldMaxMs;
+            var waitMs = batch.IsHeld ? HeldMaxMs : settings.BatchOf(module, batch.Opening.Source.Topic).DeadlineMs;
             batch.LimitTimers(waitMs, module.Batch.RetentionMs, nowMs);
             Schedule(batch);
         }
@@ -253,14 +214,45 @@ internal sealed class BatchRegister(
         // Deletions go first, because a removed window may have been reopened.
         entities.AddRange(deletedRows);
         if (!settings.HasStore) dirty.Clear();
-        foreach (var batch in dirty) batch.Save(entities, settings.WholeBatchBytesMax, writer);
+        foreach (var batch in dirty) batch.Rows.Save(batch, entities, settings.WholeBatchBytesMax, writer);
         dirty.Clear();
         deletedRows.Clear();
     }
 
+    private static SourcePartition SourceOf(BatchOutcome outcome) => new(outcome.Topic, outcome.Incarnation, outcome.Partition);
+
     private bool IsHolding(int count) => held.Count >= count && held.Count(batch => isAhead(batch.Opening.Source, batch.Opening.Offset)) >= count;
 
     private Batch? Find(BatchKey key) => batches.TryGetValue(key, out var batch) || finished.TryGetValue(key, out batch) ? batch : null;
+
+    // The outcomes of a batch arrive in groups.
+    private Batch? FindFor(BatchOutcome outcome)
+    {
+        var isRepeat = last is { IsRemoved: false } && last.Key.BatchId == outcome.BatchId && last.Key.Module == outcome.Module;
+        if (!isRepeat) last = Find(new BatchKey(outcome.Module, outcome.BatchId));
+        return last;
+    }
+
+    // Returns a new batch for an outcome that precedes its manifest, or null if the outcome's batch was already removed.
+    private Batch? HoldFor(BatchOutcome outcome, in StationOutcome own, bool isHome, long nowMs)
+    {
+        // The module was removed, together with its pending batches.
+        if (isHome && !settings.Pipeline.Modules.ContainsKey(outcome.Module)) return null;
+        var source = SourceOf(outcome);
+        var hadManifest = dedupOffsets.Find(log, source)?.Highest.Offset >= outcome.Offset;
+        var isForgotten = outcome.HasWindowStartMs && outcome.WindowStartMs < ClockOf(outcome.Module, outcome.Topic, nowMs).ForgottenMs;
+        if (isHome || isForgotten || hadManifest)
+        {
+            RejectLate(outcome, own, nowMs);
+            return null;
+        }
+
+        var opening = new PendingBatch(outcome.BatchId, source, outcome.Offset, outcome.HasWindowStartMs ? outcome.WindowStartMs : null);
+        var batch = Add(opening, outcome.Module);
+        held.Add(batch);
+        Hold(batch, nowMs);
+        return batch;
+    }
 
     private Batch Add(in PendingBatch opening, string module)
     {
@@ -286,13 +278,13 @@ internal sealed class BatchRegister(
     // routed again by the current rules. The outcome is then the only evidence of the batch.
     private void OnManifestTimeout(Batch batch, ModuleConfiguration? module, long nowMs)
     {
-        if (batch.DeadlineMs == 0 || batch.WindowStartMs is not null || isAhead(batch.Opening.Source, batch.Opening.Offset))
+        var mayGetManifest = batch.IsWindow || isAhead(batch.Opening.Source, batch.Opening.Offset);
+        if (batch.DeadlineMs == 0 || mayGetManifest)
         {
             Hold(batch, nowMs);
             return;
         }
 
-        held.Remove(batch);
         if (module is null)
         {
             Remove(batch);
@@ -302,6 +294,18 @@ internal sealed class BatchRegister(
         batch.OpenWithoutManifest(module.Batch, nowMs);
         Opened(batch);
         End(batch, module, null, nowMs);
+    }
+
+    private void OnRetentionTimer(Batch batch, ModuleConfiguration? module, long nowMs)
+    {
+        if (batch.RevisionDueMs > 0 && module is not null)
+        {
+            outputs.Raise(new TimerFired(outputs.Shard, "revision", batch.Key.BatchId));
+            Revise(batch, module, nowMs);
+        }
+
+        if (module is null || !batch.IsAwaited(nowMs)) Remove(batch);
+        else Schedule(batch);
     }
 
     private void Opened(Batch batch)
@@ -351,7 +355,7 @@ internal sealed class BatchRegister(
             batch = Add(pending, module.Name);
         }
 
-        var isNew = !batch.HasManifest;
+        var isNew = batch.IsHeld;
         batch.Extend(stations, IsClosed(batch, module), settings.BatchOf(module, pending.Source.Topic), nowMs);
         if (isNew)
         {
@@ -365,11 +369,12 @@ internal sealed class BatchRegister(
         Schedule(batch);
     }
 
-    private bool IsComplete(Batch batch, ModuleConfiguration module) =>
-        (batch.WindowStartMs is null || IsClosed(batch, module)) && batch.IsComplete(module.Batch);
+    private bool IsComplete(Batch batch, ModuleConfiguration module) => BatchEndRule.IsComplete(batch, module.Batch, MayGrow(batch, module));
 
-    /// <summary>Returns true if the watermark has closed the window of a batch.</summary>
-    public bool IsClosed(Batch batch, ModuleConfiguration module) =>
+    /// <summary>Returns true for an event-time window that the watermark has not closed.</summary>
+    public bool MayGrow(Batch batch, ModuleConfiguration module) => batch.IsWindow && !IsClosed(batch, module);
+
+    private bool IsClosed(Batch batch, ModuleConfiguration module) =>
         batch.WindowStartMs + module.Batch.LengthMs + module.Batch.LatenessMs <= ClockOf(batch).HighestMs;
 
     /// <param name="cause">Null if the batch is complete.</param>
@@ -388,7 +393,7 @@ internal sealed class BatchRegister(
         }
 
         batches.Remove(batch.Key);
-        if (batch.WindowStartMs is not null) ClockOf(batch).Open.Remove(batch);
+        if (batch.IsWindow) ClockOf(batch).Open.Remove(batch);
         finished.Add(batch.Key, batch);
         Changed(batch);
         Schedule(batch);
@@ -436,33 +441,44 @@ internal sealed class BatchRegister(
         retained.Add((batch.EndedMs, batch.Key));
         retainedStations += batch.StationCount - batch.RetainedStations;
         batch.RetainedStations = batch.StationCount;
+        Invariant.Require(retainedStations >= batch.RetainedStations);
     }
 
     /// <summary>Updates the batch's timer and its share of <see cref="Fullness"/>.</summary>
     public void Schedule(Batch batch)
     {
-        timers.Set(batch, batch.IsRemoved ? null : batch.DueMs);
-        // A batch that needs further records must not pause reading. The limits on pending calls bound such batches, and the local ones.
-        var counts = batch is { IsOpen: true, IsRemoved: false, WindowStartMs: null, Opening.IsHome: false }
-            && batch.Wait?.Reason?.Status.Delay != OutcomeDelay.Input;
-        var bytes = counts ? BatchBytes + ((long)MemberBytes * batch.StationCount) + batch.ResultBytes : 0;
-        openBytes -= batch.Weight;
-        openBytes += batch.Weight = (int)Math.Min(bytes, settings.OpenBatchBytesMax / OpenBatchesMin);
+        timers.Set(batch, batch.DueMs);
+        var weight = WeightOf(batch);
+        openBytes += weight - batch.Weight;
+        batch.Weight = weight;
+        Invariant.Require(openBytes >= weight);
+    }
+
+    // A batch that needs further records must not pause reading. The limits on pending calls bound such batches, and the local ones.
+    private int WeightOf(Batch batch)
+    {
+        var needsRecords = batch.IsWindow || batch.Wait?.Reason?.Status.Delay == OutcomeDelay.Input;
+        if (!batch.IsOpen || needsRecords || batch.Opening.IsHome) return 0;
+        var bytes = BatchBytes + ((long)MemberBytes * batch.StationCount) + batch.ResultBytes;
+        return (int)Math.Min(bytes, settings.OpenBatchBytesMax / OpenBatchesMin);
     }
 
     private void Remove(Batch batch)
     {
+        // The limit on retained stations may have evicted the batch during its own revision.
         if (batch.IsRemoved) return;
-        batch.IsRemoved = true;
+        var wasHeld = batch.IsHeld;
+        batch.Remove();
         Schedule(batch);
         batches.Remove(batch.Key);
+        if (wasHeld) held.Remove(batch);
         if (finished.Remove(batch.Key))
         {
             retained.Remove((batch.EndedMs, batch.Key));
             retainedStations -= batch.RetainedStations;
         }
 
-        if (batch.WindowStartMs is { } start && batch.HasManifest)
+        if (batch.WindowStartMs is { } start && !wasHeld)
         {
             var clock = ClockOf(batch);
             clock.Open.Remove(batch);
@@ -470,7 +486,9 @@ internal sealed class BatchRegister(
         }
 
         dirty.Remove(batch);
-        batch.Delete(deletedRows);
+        batch.Rows.Delete(batch.Key, deletedRows);
+        Invariant.Require(batches.Count > 0 || openBytes == 0);
+        Invariant.Require(retained.Count > 0 || retainedStations == 0);
     }
 
     // Drops buffered outcomes whose record the partition's manifests have passed, which means that their batch was already removed. If this record's
@@ -480,19 +498,18 @@ internal sealed class BatchRegister(
         if (held.Count == 0) return;
         foreach (var batch in held.Where(batch => batch.Opening.Source == source && batch.Opening.Offset <= offset).ToList())
         {
-            held.Remove(batch);
             LateOutcomes += batch.ReportedCount;
             Remove(batch);
         }
     }
 
-    private void RejectLate(BatchOutcome outcome, in StationOutcome own, SourcePartition source, long nowMs)
+    private void RejectLate(BatchOutcome outcome, in StationOutcome own, long nowMs)
     {
         LateOutcomes++;
         outputs.Raise(new OutcomeLate(outputs.Shard, outcome.Module, outcome.BatchId, own.Station));
         if (outcome.Outcome != Outcome.Result) return;
         var reason = new Rejection("late-answer", $"The result of module {outcome.Module} arrived too late. Batch {outcome.BatchId} had already closed.");
-        outputs.Reject(DeadLetter.Of(source, outcome.Offset, 0, own.Station, reason, own.Result, nowMs));
+        outputs.Reject(DeadLetter.Of(SourceOf(outcome), outcome.Offset, 0, own.Station, reason, own.Result, nowMs));
     }
 
     private WindowClock ClockOf(Batch batch) => ClockOf(batch.Key.Module, batch.Opening.Source.Topic);

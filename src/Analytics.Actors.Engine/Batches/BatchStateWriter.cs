@@ -26,14 +26,14 @@ internal sealed class BatchStateWriter
         state.Number(BatchState.RevisionFieldNumber, batch.Revision);
         state.Number(BatchState.RetainedUntilMsFieldNumber, batch.RetainedUntilMs);
         state.Number(BatchState.EndedMsFieldNumber, batch.EndedMs);
-        if (batch.WindowStartMs is not null) WriteAnnounced(members);
+        if (batch.IsWindow) WriteAnnounced(members);
         for (var index = members.Length - 1; index >= 0; index--)
             if (members[index].Reported > 0) WriteOutcome(members[index], version);
         state.Number(BatchState.DeadlineMsFieldNumber, batch.DeadlineMs);
         state.Number(BatchState.OpenedMsFieldNumber, batch.OpenedMs);
         for (var index = members.Length - 1; index >= 0; index--)
             if (members[index].Announced != 0) state.OptionalText(BatchState.ExpectedFieldNumber, members[index].Station);
-        state.Flag(BatchState.ManifestSeenFieldNumber, batch.HasManifest);
+        state.Flag(BatchState.ManifestSeenFieldNumber, !batch.IsHeld);
         BatchStateMessage.Write(BatchState.BatchFieldNumber, batch.Opening with { RecordMs = 0 }, state);
         state.Text(BatchState.ModuleFieldNumber, batch.Key.Module);
         return state.Take();

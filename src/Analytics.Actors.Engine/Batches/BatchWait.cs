@@ -3,6 +3,7 @@ using Analytics.Actors.Core.Protocol;
 namespace Analytics.Actors.Engine.Batches;
 
 /// <summary>What an overdue batch knows about its absent outcomes. It is not stored, because the next owner asks again.</summary>
+/// <remarks><see cref="BatchEndRule"/> shows the protocol.</remarks>
 /// <param name="id">Distinguishes the responses from those that predate a takeover or a further record of the batch.</param>
 /// <param name="places">See <see cref="OutcomeStatusRequest.Places"/>.</param>
 internal sealed class BatchWait(long id, RecordPlace[] places)
@@ -26,14 +27,26 @@ internal sealed class BatchWait(long id, RecordPlace[] places)
     public long DueMs { get; set; }
 
     /// <summary>The time since the last outcome.</summary>
-    public long QuietMs { get; set; }
+    public long QuietMs { get; private set; }
 
     /// <summary>How long the batch has waited only for shards that are silent or make no progress.</summary>
-    public long StalledMs { get; set; }
+    public long StalledMs { get; private set; }
 
     /// <summary>Rounds end at multiples of their length, so that the requests of many batches share a message.</summary>
     public static long EndOfRound(long lengthMs, long nowMs) => nowMs - (nowMs % lengthMs) + lengthMs;
 
-    public void OutcomeArrived(bool isLast, long nowMs) =>
-        (Outstanding, QuietMs, DueMs) = (null, 0, Math.Min(DueMs, isLast ? nowMs : EndOfRound(RoundMs, nowMs)));
+    /// <summary>Adds the round that has ended to the waiting times. Its planned length excludes a time in which this process was frozen.</summary>
+    public void CountRound(bool isStalled)
+    {
+        var lengthMs = Math.Max(0, DueMs - RoundStartMs);
+        QuietMs += lengthMs;
+        StalledMs = isStalled ? StalledMs + lengthMs : 0;
+    }
+
+    public void OutcomeArrived(bool isLast, long nowMs)
+    {
+        Outstanding = null;
+        QuietMs = 0;
+        DueMs = Math.Min(DueMs, isLast ? nowMs : EndOfRound(RoundMs, nowMs));
+    }
 }

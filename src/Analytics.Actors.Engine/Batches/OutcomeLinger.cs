@@ -10,7 +10,7 @@ namespace Analytics.Actors.Engine.Batches;
 /// Decides when a shard must commit its outcomes for the batches of other shards. A batch usually ends with its last outcome, so the earlier outcomes
 /// wait until the executor has no pending call for the batch, and at most for <see cref="ShardSettings.LingerMs"/>.
 /// </summary>
-/// <remarks>At a deadline, the batch asks for its outcomes, and the shard commits them before it responds.</remarks>
+/// <remarks>At a deadline, the batch asks for its outcomes, and the shard commits them before it responds. See <see cref="BatchEndRule"/>.</remarks>
 internal sealed class OutcomeLinger(ShardSettings settings, ShardOutputs outputs)
 {
     // Only the batch's shard knows when "completeAt" is reached, so an outcome for such a batch waits for at most this fraction of the time

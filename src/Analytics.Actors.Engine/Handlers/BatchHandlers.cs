@@ -18,7 +18,7 @@ namespace Analytics.Actors.Engine.Handlers;
 /// upload or its dead letter. Each revision therefore has one final outcome, however often the handler runs. A call starts only after it is
 /// stored, so every attempt for a batch revision has the same input, and a handler can deduplicate its side effects by batch id and
 /// revision.</remarks>
-internal sealed class BatchHandlers : IBatchHandlers
+internal sealed class BatchHandlers : IBatchHandlers, IShardTimers
 {
     private readonly PipelineConfiguration pipeline;
     private readonly ShardOutputs outputs;
@@ -118,13 +118,13 @@ internal sealed class BatchHandlers : IBatchHandlers
             Enqueue(call, nowMs);
     }
 
-    public void StartDue(long nowMs)
+    public void TimePassed(long nowMs)
     {
         foreach (var queue in queues) queue.Start(nowMs);
     }
 
     /// <summary>See <see cref="HandlerQueue.LimitTimers"/>.</summary>
-    public void LimitTimers(long nowMs)
+    public void ClockSetBack(long byMs, long nowMs)
     {
         foreach (var queue in queues) queue.LimitTimers(nowMs);
     }

@@ -12,7 +12,7 @@ namespace Analytics.Actors.Engine.Progress;
 /// checksum of the preceding record.
 /// </summary>
 /// <param name="rulesKnown">The minimum configuration version that the shard's owner must have.</param>
-internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outputs, long rulesKnown)
+internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outputs, long rulesKnown) : IShardTimers
 {
     /// <summary>
     /// The delay before persisting positions that only skipped records of other shards. The next owner can skip those records again, but a stale position
@@ -112,9 +112,16 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
 
     public void TimePassed(long nowMs)
     {
-        if (!(NextDueMs <= nowMs) && !(nowMs < movedSinceMs)) return;
+        var isDue = NextDueMs <= nowMs;
+        var isInFuture = nowMs < movedSinceMs;
+        if (!isDue && !isInFuture) return;
         HasOldSkips = moved.Count > 0;
         movedSinceMs = null;
+    }
+
+    public void ClockSetBack(long byMs, long nowMs)
+    {
+        // The next TimePassed ends a delay whose start lies in the future.
     }
 
     /// <summary>

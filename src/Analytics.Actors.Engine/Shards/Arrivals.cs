@@ -93,7 +93,7 @@ internal sealed class Arrivals(
     /// <summary>Continues after a load of stations or in a new turn. Fires the due timers first, then applies the buffered records.</summary>
     public void Resume(long nowMs)
     {
-        stations.FireTimers(nowMs);
+        stations.TimePassed(nowMs);
         foreach (var intake in intakes) Resume(intake, nowMs);
         // Stations that were loaded only for a timer may be unchanged, so no checkpoint would passivate them.
         if (backlog.Count == 0) stations.EnforceLimit();

@@ -163,7 +163,7 @@ internal sealed class Resharding
                 return new MovedEntity(row.Kind, row.Key, new ShardId(homes[call]), null);
             default:
                 // The additional rows of a batch follow its first row and move to the same shard.
-                var (batch, isFurther) = BatchStateMessage.BatchOf(row.Key);
+                var (batch, isFurther) = BatchRows.BatchOf(row.Key);
                 if (!isFurther || !homes.TryGetValue(batch, out var home))
                     homes[batch] = home = HomeOf(BatchState.Parser.ParseFrom(row.State));
                 return new MovedEntity(row.Kind, row.Key, new ShardId(home), null);

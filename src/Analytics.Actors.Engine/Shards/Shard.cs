@@ -48,6 +48,7 @@ internal sealed class Shard
     private readonly ShardBacklog backlog;
     private readonly StatusExchange exchange;
     private readonly OverdueBatches overdue;
+    private readonly IShardTimers[] timers;
     private readonly IdleClocks idleClocks;
     private readonly ISourceObserver[] observers;
 
@@ -110,8 +111,10 @@ internal sealed class Shard
         messages = new ShardMessages(settings, Outputs, Calls, cursors, backlog, arrivals, batches, receiver);
         Suspensions = new ShardSuspensions(settings, Outputs, Calls, stations, backlog, cursors, messages);
         var statuses = new OutcomeStatuses(settings, Outputs, Calls, stations, backlog, cursors, Suspensions);
-        exchange = new StatusExchange(Id, statuses, messages);
+        exchange = new StatusExchange(Id, statuses, messages, committedNumber);
         overdue = new OverdueBatches(settings, Outputs, Batches, statuses, exchange, cursors, nowMs);
+        // The timers fire in this order. An outcome that a station's timer produces can then still complete its batch.
+        timers = [stations, cursors, Suspensions, overdue, Handlers];
 
         Scores = stationContext.Scores;
         FirstEntries = stationContext.Derived.FirstEntries;
@@ -230,14 +233,9 @@ internal sealed class Shard
     {
         get
         {
-            var due = ReaderDueMs ?? long.MaxValue;
-            if (cursors.NextDueMs is { } moved) due = Math.Min(due, moved);
-            if (stations.NextDueMs is { } station) due = Math.Min(due, station);
-            if (Batches.NextDueMs is { } batch) due = Math.Min(due, batch);
-            if (Handlers.NextDueMs is { } handler) due = Math.Min(due, handler);
-            if (messages.NextDueMs is { } again) due = Math.Min(due, again);
-            if (Suspensions.NextDueMs is { } review) due = Math.Min(due, review);
-            if (exchange.NextDueMs is { } response) due = Math.Min(due, response);
+            // The reader and the messages check their own times whenever the node settles the shard.
+            var due = DueTimes.Earlier(ReaderDueMs, messages.NextDueMs) ?? long.MaxValue;
+            foreach (var component in timers) due = Math.Min(due, component.NextDueMs ?? long.MaxValue);
             return due;
         }
     }
@@ -407,12 +405,7 @@ internal sealed class Shard
     /// <summary>Fires the timers that are due at <paramref name="nowMs"/>.</summary>
     public void TimePassed(long nowMs)
     {
-        stations.FireTimers(nowMs);
-        cursors.TimePassed(nowMs);
-        Suspensions.TimePassed(nowMs);
-        if (Batches.NextDueMs <= nowMs) Batches.TimePassed(overdue.Review, nowMs);
-        if (exchange.NextDueMs <= nowMs) exchange.Respond(overdue.Receive, CheckpointNumber, committedNumber, nowMs);
-        Handlers.StartDue(nowMs);
+        foreach (var component in timers) component.TimePassed(nowMs);
         if (nowMs - sweptMs < SweepIntervalMs) return;
         sweptMs = nowMs;
         Outputs.DeadLetters.TimePassed(nowMs);
@@ -424,12 +417,8 @@ internal sealed class Shard
     public void ClockSetBack(long byMs, long nowMs)
     {
         sweptMs = Math.Min(sweptMs, nowMs);
-        stations.ClockSetBack(byMs, nowMs);
-        Suspensions.ClockSetBack(byMs);
-        exchange.ClockSetBack();
+        foreach (var component in timers) component.ClockSetBack(byMs, nowMs);
         if (Outputs.CommitDueMs is { } dueMs) Outputs.CommitBy(dueMs - byMs);
-        Batches.LimitTimers(nowMs);
-        Handlers.LimitTimers(nowMs);
     }
 
     /// <summary>See <see cref="CallRegister.StartIsolated"/>.</summary>
@@ -528,6 +517,7 @@ internal sealed class Shard
         Outputs.Claim.CheckpointTaken();
         Calls.CheckpointTaken();
         receiver.CheckpointTaken();
+        exchange.CheckpointTaken(checkpoint.Number);
         Commands.CheckpointTaken(checkpoint.Number);
         return checkpoint;
     }

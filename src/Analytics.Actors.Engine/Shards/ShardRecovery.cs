@@ -59,7 +59,7 @@ internal sealed class ShardRecovery(
             else Array.Find(observers, observer => observer.Topic.Name == entity.Key)?.Restore(entity.State!);
         }
 
-        foreach (var batch in BatchStateMessage.Load(recovered.Entities.Where(entity => entity.Kind == EntityKind.Batch)))
+        foreach (var batch in BatchRows.Load(recovered.Entities.Where(entity => entity.Kind == EntityKind.Batch)))
             batches.Restore(batch);
     }
 

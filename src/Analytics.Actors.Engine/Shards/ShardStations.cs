@@ -10,7 +10,7 @@ using Analytics.Actors.Engine.Stations.Timers;
 namespace Analytics.Actors.Engine.Shards;
 
 /// <summary>Manages the stations of one shard: loading and passivation, timers, and the changes for the next checkpoint.</summary>
-internal sealed class ShardStations
+internal sealed class ShardStations : IShardTimers
 {
     // More windows than one station can have, so any further rows belong to other stations.
     private const int WindowsPerStationMax = 100;
@@ -150,7 +150,7 @@ internal sealed class ShardStations
         }
     }
 
-    public void FireTimers(long nowMs)
+    public void TimePassed(long nowMs)
     {
         expiry.TimePassed(scan.IsDone && (Count > Residents.Stations.Count || stationContext.HasDevices), nowMs);
         foreach (var clock in outputs.Clocks.All) clock.Observe(nowMs);

@@ -37,7 +37,7 @@ internal sealed class CallTimes
             times = trigger.Times ??= new CallTimes();
             (times.RunningMs, times.SpentMs) = (0, outcome.Kind == CallOutcomeKind.Deferred ? 0 : ownMs + Math.Max(0, trigger.RetryDueMs - nowMs));
         }
-        else if (Batch.StragglerMsFor(ownMs) > Batch.StragglerMinMs)
+        else if (BatchEndRule.StragglerMsFor(ownMs) > BatchEndRule.StragglerMinMs)
         {
             foreach (var pending in station.Calls.Queues.Values.SelectMany(queue => queue.All).Append(trigger))
                 (pending.Times ??= new CallTimes()).SlowestMs = Math.Max(pending.Times.SlowestMs, ownMs);

@@ -14,7 +14,7 @@ namespace Analytics.Actors.Engine.Shards.Outages;
 /// </summary>
 internal sealed class ShardSuspensions(
     ShardSettings settings, ShardOutputs outputs, CallRegister calls, ShardStations stations,
-    ShardBacklog backlog, PartitionCursors cursors, ShardMessages messages)
+    ShardBacklog backlog, PartitionCursors cursors, ShardMessages messages) : IShardTimers
 {
     private const long ReviewMs = 1_000;
 
@@ -151,7 +151,7 @@ internal sealed class ShardSuspensions(
         if (NextDueMs <= nowMs) Review(nowMs);
     }
 
-    public void ClockSetBack(long byMs)
+    public void ClockSetBack(long byMs, long nowMs)
     {
         (NextDueMs, progressMs) = (NextDueMs - byMs, progressMs - byMs);
         foreach (var module in delayedUntilMs.Keys) delayedUntilMs[module] -= byMs;

@@ -11,7 +11,7 @@ using Analytics.Actors.Engine.Stations;
 
 namespace Analytics.Actors.Engine.Shards.Waits;
 
-/// <summary>Finds out why the outcomes of this shard's stations have not reached their batches. See <see cref="OverdueBatches"/>.</summary>
+/// <summary>Finds out why the outcomes of this shard's stations have not reached their batches. See <see cref="BatchEndRule"/>.</summary>
 internal sealed class OutcomeStatuses(
     ShardSettings settings, ShardOutputs outputs, CallRegister calls, ShardStations stations, ShardBacklog backlog, PartitionCursors cursors,
     ShardSuspensions suspensions)
@@ -40,22 +40,15 @@ internal sealed class OutcomeStatuses(
     /// <summary>Returns the response to each request, in order.</summary>
     public List<OutcomeStatus> Find(IReadOnlyList<(int From, OutcomeStatusRequest Request)> requests, long nowMs)
     {
-        var pending = FindPending(requests.Select(asked => asked.Request).Where(request => !IsUnread(request, nowMs)).Select(KeyOf), nowMs);
+        var searched = requests.Select(asked => asked.Request).Where(request => !IsUnread(request, nowMs));
+        var pending = FindPending(searched.Select(KeyOf), nowMs);
         Dictionary<int, HashSet<BatchKey>?> unacknowledged = [];
         List<OutcomeStatus> statuses = [];
         foreach (var (from, request) in requests)
         {
-            var isSearched = pending.TryGetValue(KeyOf(request), out var found);
-            var (count, wait) = isSearched ? found : (0, new CallWait(OutcomeDelay.Unread, 0, request.Module));
-            // The batch may end on this response, so the response must account for every outcome.
-            if (isSearched && count < request.Outstanding && (count == 0 || wait.OwnMs >= Batch.StragglerMinMs))
-            {
-                if (!unacknowledged.TryGetValue(from, out var sent)) unacknowledged.Add(from, sent = UnacknowledgedBy(from));
-                var isSending = HasQueuedOutcomes(request) || sent?.Contains(KeyOf(request)) != false;
-                var delay = isSending ? OutcomeDelay.Sending : DelayOfRecords(request, nowMs);
-                if (count == 0 || delay != OutcomeDelay.Skipped) wait = new CallWait(delay, 0, request.Module);
-            }
-
+            var wait = pending.TryGetValue(KeyOf(request), out var found)
+                ? Explain(request, found, from, unacknowledged, nowMs)
+                : new CallWait(OutcomeDelay.Unread, 0, request.Module);
             statuses.Add(new OutcomeStatus
             {
                 Module = request.Module, BatchId = request.BatchId, Wait = request.Wait, Delay = wait.Delay, OwnMs = wait.OwnMs, DelayedModule = wait.Module,
@@ -70,58 +63,102 @@ internal sealed class OutcomeStatuses(
     public bool HasQueuedOutcomes(OutcomeStatusRequest request) => outputs.HasQueuedOutcomes(request.Module, request.BatchId);
 
     /// <summary>Returns true if the response may end its batch. The response to the last round before a deadline can arrive after that deadline.</summary>
-    public bool MayEndAtDeadline(OutcomeStatusRequest request, OutcomeStatus status) =>
-        !status.ExtendsDeadline && settings.Pipeline.Modules.TryGetValue(request.Module, out var module) && module.Batch.HasDeadline
-        && request.AgeMs + BatchWait.RoundMs >= settings.BatchOf(module, request.Topic).DeadlineMs;
+    public bool MayEndAtDeadline(OutcomeStatusRequest request, OutcomeStatus status)
+    {
+        if (status.ExtendsDeadline) return false;
+        if (ModuleOf(request) is not { Batch.HasDeadline: true } module) return false;
+        return request.AgeMs + BatchWait.RoundMs >= settings.BatchOf(module, request.Topic).DeadlineMs;
+    }
 
     /// <summary>Returns true if an outage or a backlog in this shard concerns a batch of this age.</summary>
-    public bool IsCatchingUp(ModuleConfiguration module, long ageMs, long nowMs) =>
-        suspensions.Delays(module.Name, nowMs)
-        || (outputs.Clocks.Of(module).BacklogMs is var workedMs && nowMs - ageMs <= workedMs + BacklogEndMs
-            && nowMs - Math.Max(workedMs, calls.ReturnedMs) < BacklogStalledMs);
+    public bool IsCatchingUp(ModuleConfiguration module, long ageMs, long nowMs)
+    {
+        if (suspensions.Delays(module.Name, nowMs)) return true;
+        var workedMs = outputs.Clocks.Of(module).BacklogMs;
+        var belongsToBacklog = nowMs - ageMs <= workedMs + BacklogEndMs;
+        var makesProgress = nowMs - Math.Max(workedMs, calls.ReturnedMs) < BacklogStalledMs;
+        return belongsToBacklog && makesProgress;
+    }
 
     /// <summary>Returns true if the shard has a backlog that may add stations to the module's windows.</summary>
-    public bool HasUnreadRecords(ModuleConfiguration module, long nowMs) =>
-        suspensions.HasUnreadRecords || (outputs.Clocks.Of(module) is { IsLagging: true } clock && nowMs - clock.BacklogMs is >= 0 and < BacklogStalledMs);
+    public bool HasUnreadRecords(ModuleConfiguration module, long nowMs)
+    {
+        if (suspensions.HasUnreadRecords) return true;
+        var clock = outputs.Clocks.Of(module);
+        var makesProgress = nowMs - clock.BacklogMs is >= 0 and < BacklogStalledMs;
+        return clock.IsLagging && makesProgress;
+    }
 
     private static BatchKey KeyOf(OutcomeStatusRequest request) => new(request.Module, request.BatchId);
 
+    private ModuleConfiguration? ModuleOf(OutcomeStatusRequest request) => settings.Pipeline.Modules.GetValueOrDefault(request.Module);
+
     // In a burst, the faster shards keep asking about records that this shard has not read. These requests need no search, but still mark their record
     // as awaited.
-    private bool IsUnread(OutcomeStatusRequest request, long nowMs) =>
-        !settings.IsKeyed(request.Topic) && settings.Pipeline.Modules.TryGetValue(request.Module, out var module) && module.Batch.Kind == BatchKind.Record
-        && DelayOfRecords(request, nowMs) == OutcomeDelay.Unread;
+    private bool IsUnread(OutcomeStatusRequest request, long nowMs)
+    {
+        var isOfOneRecord = ModuleOf(request)?.Batch.Kind == BatchKind.Record;
+        if (!isOfOneRecord || settings.IsKeyed(request.Topic)) return false;
+        return DelayOfRecords(request, nowMs) == OutcomeDelay.Unread;
+    }
+
+    // A response on which the batch may end must account for every outcome, and not only for the pending calls.
+    private CallWait Explain(OutcomeStatusRequest request, PendingOutcomes pending, int from, Dictionary<int, HashSet<BatchKey>?> unacknowledged, long nowMs)
+    {
+        var coversAllOutcomes = pending.Count >= request.Outstanding;
+        var keepsBatchWaiting = pending.Count > 0 && pending.Wait.OwnMs < BatchEndRule.StragglerMinMs;
+        if (coversAllOutcomes || keepsBatchWaiting) return pending.Wait;
+
+        var delay = IsSending(request, from, unacknowledged) ? OutcomeDelay.Sending : DelayOfRecords(request, nowMs);
+        var awaitsOnlyCalls = delay == OutcomeDelay.Skipped && pending.Count > 0;
+        return awaitsOnlyCalls ? pending.Wait : new CallWait(delay, 0, request.Module);
+    }
+
+    /// <param name="unacknowledged">Keeps the results of <see cref="UnacknowledgedBy"/> for the further requests.</param>
+    private bool IsSending(OutcomeStatusRequest request, int to, Dictionary<int, HashSet<BatchKey>?> unacknowledged)
+    {
+        if (HasQueuedOutcomes(request)) return true;
+        if (!unacknowledged.ContainsKey(to)) unacknowledged.Add(to, UnacknowledgedBy(to));
+        // Messages that are too many to search may hold the outcomes.
+        return unacknowledged[to] is not { } sent || sent.Contains(KeyOf(request));
+    }
 
     private bool ExtendsDeadline(OutcomeStatusRequest request, in CallWait wait, long nowMs)
     {
-        if (wait.Delay == OutcomeDelay.Skipped || !settings.Pipeline.Modules.TryGetValue(request.Module, out var module)) return false;
-        if (wait.Delay == OutcomeDelay.Stalled || wait.OwnMs >= BacklogStalledMs) return suspensions.Delays(module.Name, nowMs);
-        return IsCatchingUp(module, request.AgeMs, nowMs)
-            || (wait.Delay == OutcomeDelay.Unread && request.Places.Any(place => IsReading(new TopicPartition(request.Topic, place.Partition), nowMs)));
+        if (wait.Delay == OutcomeDelay.Skipped || ModuleOf(request) is not { } module) return false;
+        var makesNoProgress = wait.Delay == OutcomeDelay.Stalled || wait.OwnMs >= BacklogStalledMs;
+        if (makesNoProgress) return suspensions.Delays(module.Name, nowMs);
+        if (IsCatchingUp(module, request.AgeMs, nowMs)) return true;
+        return wait.Delay == OutcomeDelay.Unread && request.Places.Any(place => IsReading(new TopicPartition(request.Topic, place.Partition), nowMs));
     }
 
-    // Returns the number of pending outcomes of each batch, and the wait with the shortest own time among them.
-    private Dictionary<BatchKey, (int Count, CallWait Wait)> FindPending(IEnumerable<BatchKey> keys, long nowMs)
+    private Dictionary<BatchKey, PendingOutcomes> FindPending(IEnumerable<BatchKey> keys, long nowMs)
     {
-        Dictionary<BatchKey, (int Count, CallWait Wait)> found = [];
+        Dictionary<BatchKey, PendingOutcomes> found = [];
         foreach (var key in keys) found[key] = default;
         if (found.Count == 0) return found;
         var forInput = IsBlocked ? OutcomeDelay.Stalled : OutcomeDelay.Input;
-        void Add(BatchKey key, in CallWait wait)
-        {
-            if (found.TryGetValue(key, out var known)) found[key] = (known.Count + 1, known.Count == 0 || known.Wait.Exceeds(wait) ? wait : known.Wait);
-        }
-
         foreach (var (station, trigger) in calls.OfStations)
         {
             CallWait? wait = null;
             foreach (var batch in trigger.Batches)
-                if (new BatchKey(trigger.Module, batch.BatchId) is var key && found.ContainsKey(key))
-                    Add(key, wait ??= WaitOf(station, trigger, forInput, nowMs));
+            {
+                var key = new BatchKey(trigger.Module, batch.BatchId);
+                if (!found.TryGetValue(key, out var known)) continue;
+                wait ??= WaitOf(station, trigger, forInput, nowMs);
+                found[key] = known.With(wait.Value);
+            }
         }
 
         foreach (var station in stations.Residents.Stations.Values.Where(station => station.Slots.HasWaiting))
-            foreach (var (module, batch) in station.Slots.BatchesOf(null)) Add(new BatchKey(module, batch.BatchId), new CallWait(forInput, 0, module));
+        {
+            foreach (var (module, batch) in station.Slots.BatchesOf(null))
+            {
+                var key = new BatchKey(module, batch.BatchId);
+                if (found.TryGetValue(key, out var known)) found[key] = known.With(new CallWait(forInput, 0, module));
+            }
+        }
+
         return found;
     }
 
@@ -133,14 +170,24 @@ internal sealed class OutcomeStatuses(
         var queue = station.Calls.Of(trigger.Module);
         var first = queue[0];
         // An offline run enforces no timeout.
-        if (queue.IsStuck || first.Times?.RunningMs > station.Context.Modules[trigger.Module].CallTimeoutMs)
-            return new CallWait(OutcomeDelay.Stuck, long.MaxValue, trigger.Module);
-        var ownMs = CallTimes.OwnMsOf(first, nowMs);
-        var wait = first != trigger ? WaitOf(station, first, forInput, nowMs)
-            : new CallWait(ownMs > 0 ? OutcomeDelay.Running : OutcomeDelay.Queued, ownMs, trigger.Module);
+        var exceedsTimeout = first.Times?.RunningMs > station.Context.Modules[trigger.Module].CallTimeoutMs;
+        if (queue.IsStuck || exceedsTimeout) return new CallWait(OutcomeDelay.Stuck, long.MaxValue, trigger.Module);
+
+        var wait = first == trigger ? OwnWaitOf(trigger, nowMs) : WaitOf(station, first, forInput, nowMs);
         foreach (var id in trigger.Awaits)
-            if (calls.TryFind(Math.Abs(id), out var before) && WaitOf(station, before, forInput, nowMs) is var other && !wait.Exceeds(other)) wait = other;
+        {
+            if (!calls.TryFind(Math.Abs(id), out var dependency)) continue;
+            var other = WaitOf(station, dependency, forInput, nowMs);
+            if (!wait.Exceeds(other)) wait = other;
+        }
+
         return wait;
+    }
+
+    private static CallWait OwnWaitOf(Trigger trigger, long nowMs)
+    {
+        var ownMs = CallTimes.OwnMsOf(trigger, nowMs);
+        return new CallWait(ownMs > 0 ? OutcomeDelay.Running : OutcomeDelay.Queued, ownMs, trigger.Module);
     }
 
     // Returns the batches with outcomes that a shard has not acknowledged, or null if there are too many to search.
@@ -154,21 +201,28 @@ internal sealed class OutcomeStatuses(
 
     private OutcomeDelay DelayOfRecords(OutcomeStatusRequest request, long nowMs)
     {
-        OutcomeDelay Unread(bool hasRecords) => (hasRecords && !IsBlocked) || calls.Modules.Suspended.Count > 0 ? OutcomeDelay.Unread : OutcomeDelay.Stalled;
-
         // The events of a keyed topic commit with their manifest, so they cannot be skipped.
-        if (settings.IsKeyed(request.Topic)) return Unread(backlog.HasForwardedEvents || backlog.HasRefusedEvents);
+        if (settings.IsKeyed(request.Topic)) return UnreadOrStalled(hasRecords: backlog.HasForwardedEvents || backlog.HasRefusedEvents);
         foreach (var place in request.Places)
         {
             var source = new SourcePartition(request.Topic, place.Incarnation, place.Partition);
             var cursor = cursors.Of(new TopicPartition(request.Topic, place.Partition));
-            if (cursor.Next is not null && !cursors.IsAhead(source, place.Offset)) continue;
+            var hasPassed = cursor.Next is not null && !cursors.IsAhead(source, place.Offset);
+            if (hasPassed) continue;
             if (cursor.HasWaitingRun) backlog.AwaitedRecord = (source, place.Offset);
-            return IsReading(cursor.Partition, nowMs) ? OutcomeDelay.Unread
-                : Unread(cursor.Received > cursor.Next || (cursor.HasWaitingRun && cursors.MayRead(cursor.Partition)));
+            if (IsReading(cursor.Partition, nowMs)) return OutcomeDelay.Unread;
+            var hasReadableRun = cursor.HasWaitingRun && cursors.MayRead(cursor.Partition);
+            return UnreadOrStalled(hasRecords: cursor.Received > cursor.Next || hasReadableRun);
         }
 
         return OutcomeDelay.Skipped;
+    }
+
+    private OutcomeDelay UnreadOrStalled(bool hasRecords)
+    {
+        var canContinue = hasRecords && !IsBlocked;
+        var waitsForOutage = calls.Modules.Suspended.Count > 0;
+        return canContinue || waitsForOutage ? OutcomeDelay.Unread : OutcomeDelay.Stalled;
     }
 
     private bool IsReading(TopicPartition partition, long nowMs) => Math.Abs(nowMs - cursors.Of(partition).ReceivedMs) < ReadingMs;
@@ -176,5 +230,15 @@ internal sealed class OutcomeStatuses(
     private readonly record struct CallWait(OutcomeDelay Delay, long OwnMs, string Module)
     {
         public bool Exceeds(in CallWait other) => OwnMs != other.OwnMs ? OwnMs > other.OwnMs : Delay > other.Delay;
+    }
+
+    /// <summary>The number of pending outcomes of a batch, and the wait with the shortest own time among them.</summary>
+    private readonly record struct PendingOutcomes(int Count, CallWait Wait)
+    {
+        public PendingOutcomes With(in CallWait other)
+        {
+            var isShortest = Count == 0 || Wait.Exceeds(other);
+            return new PendingOutcomes(Count + 1, isShortest ? other : Wait);
+        }
     }
 }

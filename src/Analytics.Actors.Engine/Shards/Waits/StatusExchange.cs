@@ -4,8 +4,9 @@ using Analytics.Actors.Core.Protocol;
 namespace Analytics.Actors.Engine.Shards.Waits;
 
 /// <summary>Sends the requests of a shard's overdue batches, and responds to the requests of all shards, including its own.</summary>
-/// <remarks>Invariant: a response that ends a batch at its deadline is sent only after the commit of the outcomes that were ready before it.</remarks>
-internal sealed class StatusExchange(ShardId own, OutcomeStatuses statuses, ShardMessages messages)
+/// <remarks>Invariant: a response that ends a batch at its deadline is sent only after the commit of the outcomes that were ready before it.
+/// <see cref="BatchEndRule"/> shows the protocol.</remarks>
+internal sealed class StatusExchange(ShardId own, OutcomeStatuses statuses, ShardMessages messages, long committedNumber)
 {
     private const int ItemsPerMessage = 250;
 
@@ -17,6 +18,7 @@ internal sealed class StatusExchange(ShardId own, OutcomeStatuses statuses, Shar
     private readonly Dictionary<int, ShardMessage> filling = [];
     private readonly List<ShardMessage> outgoing = [];
     private long pausedUntilMs;
+    private (long Taken, long Committed) checkpoints = (committedNumber, committedNumber);
 
     public long? NextDueMs => requests.Count > 0 && statuses.IsReady ? pausedUntilMs : null;
 
@@ -31,25 +33,33 @@ internal sealed class StatusExchange(ShardId own, OutcomeStatuses statuses, Shar
 
     public void Receive(int from, OutcomeStatusRequest request) => requests[(from, request.Wait)] = request;
 
-    /// <param name="receive">Takes the responses to this shard's own requests.</param>
-    public void Respond(Action<int, OutcomeStatus, long> receive, long takenNumber, long committedNumber, long nowMs)
+    /// <summary>Responds to the requests that have arrived. Returns the responses to this shard's own requests.</summary>
+    public List<OutcomeStatus> Respond(long nowMs)
     {
         List<(int From, OutcomeStatusRequest Request)> taken = [.. requests.Select(pair => (pair.Key.From, pair.Value))];
         requests.Clear();
         pausedUntilMs = nowMs + statuses.PauseMs;
+        List<OutcomeStatus> ownResponses = [];
         foreach (var ((from, request), status) in taken.Zip(statuses.Find(taken, nowMs)))
         {
-            var number = takenNumber + (statuses.HasQueuedOutcomes(request) ? 1 : 0);
-            if (from == own.Value) receive(from, status, nowMs);
-            else if (number <= committedNumber || !statuses.MayEndAtDeadline(request, status)) MessageTo(from).Statuses.Add(status);
-            else if (held.TryAdd((from, request.Wait), (status, number))) AwaitedNumber = Math.Max(AwaitedNumber, number);
+            if (from == own.Value) ownResponses.Add(status);
+            else SendOrHold(from, request, status);
         }
+
+        return ownResponses;
     }
+
+    public void CheckpointTaken(long number) => checkpoints.Taken = number;
 
     public void Committed(long number)
     {
+        checkpoints.Committed = number;
         foreach (var (key, response) in held)
-            if (response.Number <= number && held.Remove(key)) MessageTo(key.To).Statuses.Add(response.Status);
+        {
+            if (response.Number > number) continue;
+            held.Remove(key);
+            MessageTo(key.To).Statuses.Add(response.Status);
+        }
     }
 
     public void TakeMessages(List<NodeEffect> effects)
@@ -61,10 +71,28 @@ internal sealed class StatusExchange(ShardId own, OutcomeStatuses statuses, Shar
 
     public void ClockSetBack() => pausedUntilMs = 0;
 
+    private void SendOrHold(int to, OutcomeStatusRequest request, OutcomeStatus status)
+    {
+        var neededNumber = statuses.HasQueuedOutcomes(request) ? checkpoints.Taken + 1 : checkpoints.Taken;
+        var mayOvertakeOutcomes = neededNumber > checkpoints.Committed && statuses.MayEndAtDeadline(request, status);
+        if (!mayOvertakeOutcomes)
+        {
+            MessageTo(to).Statuses.Add(status);
+            return;
+        }
+
+        if (held.ContainsKey((to, request.Wait))) return;
+        held.Add((to, request.Wait), (status, neededNumber));
+        AwaitedNumber = Math.Max(AwaitedNumber, neededNumber);
+    }
+
     private ShardMessage MessageTo(int shard)
     {
-        if (!filling.TryGetValue(shard, out var message) || message.StatusRequests.Count + message.Statuses.Count == ItemsPerMessage)
-            outgoing.Add(filling[shard] = message = messages.NewMessage(shard));
+        var current = filling.GetValueOrDefault(shard);
+        if (current is not null && current.StatusRequests.Count + current.Statuses.Count < ItemsPerMessage) return current;
+        var message = messages.NewMessage(shard);
+        filling[shard] = message;
+        outgoing.Add(message);
         return message;
     }
 }

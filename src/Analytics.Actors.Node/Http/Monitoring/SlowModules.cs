@@ -16,7 +16,7 @@ internal static class SlowModules
     public static List<(string Module, int Calls, long WaitMs)> QueuesOf(Shard shard, long nowMs)
     {
         // More workers would not help a call that waits for a slow, failing or hanging call of its own station.
-        var blocked = shard.Calls.OfStations.Where(call => call.Trigger is { Failures: > 0 } or { Times.RunningMs: >= Batch.StragglerMinMs })
+        var blocked = shard.Calls.OfStations.Where(call => call.Trigger is { Failures: > 0 } or { Times.RunningMs: >= BatchEndRule.StragglerMinMs })
             .Select(call => (call.Station.Id, call.Trigger.Module)).Concat(shard.Calls.Stuck).ToHashSet();
         return
         [

@@ -89,14 +89,14 @@ public class FormatTests
     [InlineData("batch-state-held")]
     public void A_batch_of_version_01_resumes_from_its_saved_state(string name)
     {
-        var batch = BatchStateMessage.Load(Bytes(name));
+        var batch = BatchRows.Load(Bytes(name));
         batch.Key.Module.ShouldBe("m");
         batch.Opening.Source.ShouldBe(new SourcePartition("METERS", 1, 2));
         batch.IsOpen.ShouldBe(name == "batch-state");
         batch.Expected.Select(member => member.Station).ShouldBe(batch.IsOpen ? ["S1", "S2", "S3"] : []);
         batch.ReportedCount.ShouldBe(batch.IsOpen ? 2 : 1);
         if (batch.IsOpen) batch.DeadlineMs.ShouldBe(1_763_000_005_000);
-        Convert.ToHexString(batch.Save()).ShouldBe(Hex(name));
+        Convert.ToHexString(new BatchStateWriter().Write(batch, batch.Members.All)).ShouldBe(Hex(name));
     }
 
     [Fact]

@@ -142,10 +142,10 @@ public class Version02Tests
     [Fact]
     public void A_window_of_version_02_resumes_from_its_saved_state()
     {
-        var batch = BatchStateMessage.Load(Bytes("batch-state-window"));
+        var batch = BatchRows.Load(Bytes("batch-state-window"));
         batch.Opening.ShouldBe(new Analytics.Actors.Engine.Outputs.PendingBatch("METERS:2025-11-13T02:13:20Z", new SourcePartition("METERS", 0, 2), 3, WindowMs));
         (batch.IsOpen, batch.DueMs, batch.ExpectedCount, batch.ReportedCount).ShouldBe((true, WindowMs + 5_100, 2, 0));
-        Convert.ToHexString(batch.Save()).ShouldBe(Hex("batch-state-window"));
+        Convert.ToHexString(new BatchStateWriter().Write(batch, batch.Members.All)).ShouldBe(Hex("batch-state-window"));
     }
 
     [Fact]
@@ -153,8 +153,8 @@ public class Version02Tests
     {
         var head = new EntityState(EntityKind.Batch, Key("batch-key"), Bytes("batch-state-window"));
         var tail = new EntityState(EntityKind.Batch, Key("batch-tail-key"), Bytes("batch-state-window-tail"));
-        BatchStateMessage.TailKey(new BatchKey("w", "METERS:2025-11-13T02:13:20Z"), 0).ShouldBe(tail.Key);
-        var batch = BatchStateMessage.Load([tail, head]).ShouldHaveSingleItem();
+        BatchRows.DeltaKey(new BatchKey("w", "METERS:2025-11-13T02:13:20Z"), 0).ShouldBe(tail.Key);
+        var batch = BatchRows.Load([tail, head]).ShouldHaveSingleItem();
         batch.ReportedCount.ShouldBe(2);
         batch.DueMs.ShouldBe(WindowMs + 6_000);
         batch.Expected.Select(member => $"{member.Station} {member.Outcome} {System.Text.Encoding.UTF8.GetString(member.Result.Span)}").ShouldBe(["S1 Result {\"x\":2}", "S2 Error "]);
@@ -165,10 +165,10 @@ public class Version02Tests
     [InlineData("batch-state-window-over", WindowMs + 606_000, 1, 1)]
     public void A_finished_batch_of_version_02_still_accepts_late_outcomes(string name, long dueMs, int expected, int reported)
     {
-        var batch = BatchStateMessage.Load(Bytes(name));
+        var batch = BatchRows.Load(Bytes(name));
         (batch.IsFinished, batch.IsOpen, batch.Revision).ShouldBe((true, false, 1));
         (batch.DueMs, batch.ExpectedCount, batch.ReportedCount).ShouldBe((dueMs, expected, reported));
-        Convert.ToHexString(batch.Save()).ShouldBe(Hex(name));
+        Convert.ToHexString(new BatchStateWriter().Write(batch, batch.Members.All)).ShouldBe(Hex(name));
     }
 
     private static string Hex(string name) => (string)Golden["messages"]![name]!;

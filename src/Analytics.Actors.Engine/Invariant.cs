@@ -1,0 +1,16 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
+
+namespace Analytics.Actors.Engine;
+
+/// <summary>Checks an invariant, also in a release build. A violation is a bug, and stops the shard before it commits a wrong state.</summary>
+internal static class Invariant
+{
+    public static void Require([DoesNotReturnIf(false)] bool holds, [CallerArgumentExpression(nameof(holds))] string condition = "")
+    {
+        if (!holds) Fail(condition);
+    }
+
+    [DoesNotReturn]
+    private static void Fail(string condition) => throw new InvalidOperationException($"An invariant of the engine does not hold: {condition}.");
+}
