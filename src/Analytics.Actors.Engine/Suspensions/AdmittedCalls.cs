@@ -31,6 +31,7 @@ internal sealed class AdmittedCalls(ISupervisorHost host)
     {
         if (!running.Remove(call, out var excuse)) return null;
         if (call.HasWorked) Witnesses--;
+        Invariant.Require(0 <= Witnesses && Witnesses <= running.Count);
         return excuse;
     }
 
@@ -72,9 +73,7 @@ internal sealed class AdmittedCalls(ISupervisorHost host)
     /// <summary>Repeats the calls that fail with the previous code, and lets no station wait for previous code that hangs.</summary>
     public void CodeReplaced(bool cancelsRunning)
     {
-        HashSet<ModuleCall> canceled = new(cancelsRunning ? Running : [], ReferenceEqualityComparer.Instance);
-        if (cancelsRunning) host.Cancel(canceled);
-        foreach (var call in canceled.Where(call => Remove(call) is not null)) Post(new Failure(call, CallOutcome.Deferred, true, 0));
+        if (cancelsRunning) CancelRunning();
         ExcuseRunning(Excuse.OldCode);
         TakeWithheld(_ => true).ForEach(Defer);
         stuck.ToList().ForEach(Released);
@@ -86,6 +85,18 @@ internal sealed class AdmittedCalls(ISupervisorHost host)
         stuck.RemoveWhere(isAbandoned);
         Withheld.RemoveAll(failure => isAbandoned(failure.Call));
     }
+
+    private void CancelRunning()
+    {
+        HashSet<ModuleCall> canceled = new(Running, ReferenceEqualityComparer.Instance);
+        host.Cancel(canceled);
+        foreach (var call in canceled)
+        {
+            // The host may already have returned the call.
+            if (Remove(call) is null) continue;
+            Post(new Failure(call, CallOutcome.Deferred, Releases: true, StartedMs: 0));
+        }
+    }
 }
 
 /// <summary>The reason why a running call is repeated if it fails.</summary>
@@ -96,6 +107,8 @@ internal sealed record Failure(ModuleCall Call, CallOutcome Outcome, bool Releas
 {
     /// <summary>True for a repeated call that has failed while only older records succeeded. It runs again once its record succeeds.</summary>
     public bool IsPremature { get; init; }
+
+    public bool IsTimeout => Outcome.Kind == CallOutcomeKind.Timeout;
 
     public bool IsFinal => Outcome.Kind != CallOutcomeKind.Deferred && !Stations.AttemptPolicy.IsRetried(Call.Module, Call.Id.Attempt, Outcome);
 }

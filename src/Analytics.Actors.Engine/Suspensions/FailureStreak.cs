@@ -16,9 +16,11 @@ internal sealed record FailureStreak(long SinceMs)
     public bool Add(ModuleCall call, bool isDuringOutage, bool hasRecentSuccess)
     {
         Count++;
-        if (!IsOutage && !hasRecentSuccess) stations.Add(call.Input.Station);
-        IsOutage |= isDuringOutage || stations.Count >= OutageEvidence.StationsNeeded;
-        if (call.HasWorked) firstWitness ??= call.Input.Station;
-        return IsOutage || (!call.HasWorked && firstWitness == call.Input.Station);
+        var station = call.Input.Station;
+        if (!IsOutage && !hasRecentSuccess) stations.Add(station);
+        if (isDuringOutage || stations.Count >= OutageEvidence.StationsNeeded) IsOutage = true;
+        if (call.HasWorked) firstWitness ??= station;
+        var hasFailedTwice = !call.HasWorked && firstWitness == station;
+        return IsOutage || hasFailedTwice;
     }
 }

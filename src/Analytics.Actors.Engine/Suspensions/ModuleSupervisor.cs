@@ -15,7 +15,16 @@ internal sealed class ModuleSupervisor(string node, ISupervisorHost host)
     /// <summary>True if an admitted call is queued or running.</summary>
     public bool HasCalls => modules.Values.Any(module => module.HasCalls);
 
-    public SupervisedModule this[string name] => modules.TryGetValue(name, out var module) ? module : modules[name] = new(name, node, host);
+    public SupervisedModule this[string name]
+    {
+        get
+        {
+            if (modules.TryGetValue(name, out var known)) return known;
+            var module = new SupervisedModule(name, node, host);
+            modules.Add(name, module);
+            return module;
+        }
+    }
 
     public void Handle(SupervisorEffect effect, long nowMs) => this[effect.ModuleName].Receive(effect, nowMs);
 

@@ -35,15 +35,20 @@ internal sealed class OutageEvidence(string module, string node, ISupervisorHost
     /// <summary>True for new code after a skip, which has failed the previous call of every station.</summary>
     public bool CountsAllStations { get; set; }
 
-    public bool IsSufficient(long nowMs) =>
-        Count > 0 && Count + others.Sum(other => other.Key != node && nowMs - other.Value.SeenMs < ValidMs ? other.Value.Count : 0) >= StationsNeeded;
+    public bool IsSufficient(long nowMs)
+    {
+        if (Count == 0) return false;
+        var current = others.Where(other => other.Key != node && nowMs - other.Value.SeenMs < ValidMs);
+        return Count + current.Sum(other => other.Value.Count) >= StationsNeeded;
+    }
 
     /// <summary>Returns true if the call adds a station.</summary>
     public bool Add(ModuleCall call)
     {
         if (!call.HasWorked && !CountsAllStations) return false;
         NewestRecordMs = Math.Max(NewestRecordMs, call.PlausibleRecordMs);
-        return Count < StationsNeeded && stations.Add(call.Input.Station);
+        if (Count == StationsNeeded) return false;
+        return stations.Add(call.Input.Station);
     }
 
     public void Clear()
@@ -59,13 +64,15 @@ internal sealed class OutageEvidence(string module, string node, ISupervisorHost
     public void Share(bool repeats, int unrefuted, long nowMs)
     {
         var count = Math.Max(Count, unrefuted);
-        if (DueMs <= nowMs || count < shared.Count)
+        var hasFallen = count < shared.Count;
+        if (DueMs <= nowMs || hasFallen)
         {
             shared = (count, nowMs);
             host.Post(new EvidenceCounted(Messenger, new FailureEvidence { Node = node, Module = module, Stations = count }));
         }
 
         if (count != shared.Count) DueMs = Math.Min(DueMs ?? long.MaxValue, nowMs + ShareDelayMs);
-        else DueMs = repeats && count > 0 ? shared.TimeMs + ShareEveryMs : null;
+        else if (repeats && count > 0) DueMs = shared.TimeMs + ShareEveryMs;
+        else DueMs = null;
     }
 }

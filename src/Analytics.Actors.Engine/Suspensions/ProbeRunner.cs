@@ -22,18 +22,26 @@ internal sealed class ProbeRunner(ISupervisorHost host)
 
     public void Succeeded(ModuleCall call, long nowMs)
     {
-        if (!HasSucceededFor(call.RecordMs + 1) || nowMs - control?.TimeMs > ControlLifetimeMs) control = (call, nowMs);
+        var isOlder = control?.Call.RecordMs > call.RecordMs;
+        var isControlExpired = nowMs - control?.TimeMs > ControlLifetimeMs;
+        if (!isOlder || isControlExpired) control = (call, nowMs);
     }
 
     /// <summary>Returns the outcome of a call that has already succeeded as a probe. A throttled service might reject its repetition forever.</summary>
-    public CallOutcome? OutcomeOf(ModuleCall call) =>
+    public CallOutcome? OutcomeOf(ModuleCall call)
+    {
+        if (kept is not var (id, state, outcome)) return null;
+        if (id != call.Id with { Attempt = 0 }) return null;
         // An operator may have reset the private state since the probe began.
-        kept is var (id, state, outcome) && id == call.Id with { Attempt = 0 } && state.Span.SequenceEqual(call.Input.State.Span) ? outcome : null;
+        return state.Span.SequenceEqual(call.Input.State.Span) ? outcome : null;
+    }
 
     /// <summary>Repeats the control call, unless it must wait for another call of its station.</summary>
     public void RunControl(IEnumerable<ModuleCall> others)
     {
-        if (!IsRunning && control is var (call, _) && !others.Any(other => Overlap(other, call))) Start(call);
+        if (IsRunning || control is not var (call, _)) return;
+        var mustWait = others.Any(other => Overlap(other, call));
+        if (!mustWait) Start(call);
     }
 
     public void Start(ModuleCall call)
@@ -48,7 +56,8 @@ internal sealed class ProbeRunner(ISupervisorHost host)
     {
         if (running is not var (copy, original) || !ReferenceEquals(copy, probe)) return null;
         if (outcome.IsSuccess) kept = (original.Id with { Attempt = 0 }, original.Input.State, outcome);
-        Reset(keepsControl: outcome.IsSuccess || !ReferenceEquals(original, control?.Call));
+        var hasControlFailed = !outcome.IsSuccess && ReferenceEquals(original, control?.Call);
+        Reset(keepsControl: !hasControlFailed);
         return original;
     }
 

@@ -45,13 +45,19 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
 
     private bool IsUnproven => code is { IsReplacement: true, Successes: 0 };
 
+    private bool IsSuspended => suspension is not null;
+
     private bool MaySuspend => module?.MaxPauseMs > 0 && state != CircuitState.Disabled;
 
     private long? VerifiedByMs => state == CircuitState.Verifying ? stateSinceMs + (2 * module!.CallTimeoutMs) : null;
 
     /// <summary>Returns true if the code is suspended before its first success, or if a call for this or an older record has no final outcome yet.</summary>
-    public bool IsBusyWith(long recordMs) => (suspension is not null && code.Successes == 0)
-        || calls.Running.Concat(calls.Withheld.Select(failure => failure.Call)).Any(call => call.PlausibleRecordMs <= recordMs);
+    public bool IsBusyWith(long recordMs)
+    {
+        if (IsSuspended && code.Successes == 0) return true;
+        var unsettled = calls.Running.Concat(calls.Withheld.Select(failure => failure.Call));
+        return unsettled.Any(call => call.PlausibleRecordMs <= recordMs);
+    }
 
     /// <summary>Returns true if the host must run the call.</summary>
     public bool Admit(ModuleCall call)
@@ -59,39 +65,28 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
         module = call.Module;
         evidence.Messenger = call.Id.Shard;
         code.FirstRecordMs ??= call.PlausibleRecordMs;
-        if ((suspension is null ? probes.OutcomeOf(call) : CallOutcome.Deferred) is { } outcome)
+        var known = IsSuspended ? CallOutcome.Deferred : probes.OutcomeOf(call);
+        if (known is { } outcome)
         {
             host.Post(new CallReturned(call.Id, outcome, true));
             return false;
         }
 
         // Code that hangs shows no failure before its first batches are overdue.
-        if (IsUnproven && call.HasWorked && MaySuspend) host.Post(new CallDoubted(call.Id, HasEnded: false));
+        var mayHangInOutage = IsUnproven && MaySuspend;
+        if (mayHangInOutage && call.HasWorked) host.Post(new CallDoubted(call.Id, HasEnded: false));
         calls.Add(call);
-        return !probes.TryDelay(call);
+        var isDelayed = probes.TryDelay(call);
+        return !isDelayed;
     }
 
     /// <summary>Handles the outcome of a call or a probe.</summary>
     /// <param name="releases">False for a timed-out call whose code is still running.</param>
     public void Returned(ModuleCall call, in CallOutcome outcome, bool releases, long nowMs)
     {
-        var startedMs = nowMs - outcome.DurationMs;
-        if (call.IsProbe && probes.End(call, outcome) is { } probed)
-        {
-            Attempts.Add(outcome);
-            if (outcome.IsSuccess) Succeeded(probed, startedMs, nowMs);
-            else ProbeFailed(probed, outcome, nowMs);
-        }
-        else if (calls.Remove(call) is { } excuse)
-        {
-            // A failure always has the version of the current code.
-            if (outcome.IsSuccess || excuse != Excuse.OldCode) Attempts.Add(outcome);
-            if (outcome.IsSuccess && excuse == Excuse.None) Succeeded(call, startedMs, nowMs);
-            if (outcome.IsSuccess || outcome.Kind == CallOutcomeKind.Deferred) host.Post(new CallReturned(call.Id, outcome, true));
-            else if (excuse == Excuse.None) Failed(new Failure(call, outcome, releases, startedMs), nowMs);
-            else calls.Defer(new Failure(call, outcome, releases || excuse == Excuse.OldCode, startedMs));
-        }
-
+        var probed = call.IsProbe ? probes.End(call, outcome) : null;
+        if (probed is not null) ProbeReturned(probed, outcome, nowMs);
+        else CallEnded(call, outcome, releases, nowMs);
         Advance(nowMs);
     }
 
@@ -99,13 +94,20 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
 
     public void Receive(SupervisorEffect effect, long nowMs)
     {
-        if (effect is ReportEvidence(var counted)) evidence.Receive(counted, nowMs);
-        if (effect is ReportFailingDependency && calls.Withheld.Exists(failure => MayWait(failure, nowMs))) lingerUntilMs = nowMs + LingerMs;
-        if (effect is ReportHeldCalls report)
+        switch (effect)
         {
-            module = report.Module;
-            evidence.Messenger = report.Shard;
-            suspension?.Receive(report, lastFailure.IsUnloadable || evidence.IsSufficient(nowMs), nowMs);
+            case ReportEvidence(var counted):
+                evidence.Receive(counted, nowMs);
+                break;
+            case ReportFailingDependency when calls.Withheld.Exists(failure => MayWait(failure, nowMs)):
+                lingerUntilMs = nowMs + LingerMs;
+                break;
+            case ReportHeldCalls report:
+                module = report.Module;
+                evidence.Messenger = report.Shard;
+                var isFounded = lastFailure.IsUnloadable || evidence.IsSufficient(nowMs);
+                suspension?.Receive(report, isFounded, nowMs);
+                break;
         }
 
         Advance(nowMs);
@@ -121,14 +123,15 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
     /// <summary>Repeats the calls that fail with the previous code, ends a skip, and probes the new code at once if the module is suspended.</summary>
     public void CodeReplaced(long nowMs)
     {
-        var mayHang = IsUnproven || suspension is not null || calls.Withheld.Exists(failure => failure.Outcome.Kind == CallOutcomeKind.Timeout);
+        var hasTimedOut = calls.Withheld.Exists(failure => failure.IsTimeout);
+        var mayHang = IsUnproven || IsSuspended || hasTimedOut;
         calls.CodeReplaced(cancelsRunning: mayHang && module?.MaxPauseMs > 0);
         probes.Abandon(call => !calls.Running.Contains(call));
         probes.Reset();
         host.Withdraw(name);
-        code = (true, null, 0, 0);
-        if (suspension is null) evidence.Clear();
-        evidence.CountsAllStations |= state == CircuitState.Disabled;
+        code = (IsReplacement: true, FirstRecordMs: null, Successes: 0, Failures: 0);
+        if (!IsSuspended) evidence.Clear();
+        if (state == CircuitState.Disabled) evidence.CountsAllStations = true;
         suspension?.ProbeAtOnce(nowMs);
         Raise(CircuitEvent.CodeReplaced, nowMs);
         Advance(nowMs);
@@ -137,7 +140,7 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
     /// <summary>Lets calls fail until one succeeds or the code changes. Returns true if the module was suspended.</summary>
     public bool Skip(long nowMs)
     {
-        var wasSuspended = suspension is not null;
+        var wasSuspended = IsSuspended;
         Resume(SuspensionEnd.Skipped, nowMs);
         Advance(nowMs);
         return wasSuspended;
@@ -147,20 +150,32 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
     public ModuleOutage? Describe(bool hasAllStations, long nowMs)
     {
         if (suspension is not null) return new(name, true, nowMs - suspension.SinceMs, lastFailure.Reason, suspension.PausedMs, streak?.Count ?? 0);
-        var hasNeverWorked = hasAllStations && lastSuccess is null && streak?.Count >= OutageEvidence.StationsNeeded;
-        return hasNeverWorked || streak is { IsOutage: true } ? new(name, false, nowMs - streak!.SinceMs, lastFailure.Reason, 0, streak.Count) : null;
+        if (streak is null) return null;
+        var hasNeverWorked = hasAllStations && lastSuccess is null;
+        var isFailing = streak.IsOutage || (hasNeverWorked && streak.Count >= OutageEvidence.StationsNeeded);
+        return isFailing ? new(name, false, nowMs - streak.SinceMs, lastFailure.Reason, 0, streak.Count) : null;
     }
 
     /// <summary>Draws the conclusions from the current evidence and time.</summary>
     public void Advance(long nowMs)
     {
-        if (suspension?.Poll(module!.MaxPauseMs, nowMs) is { } end) Resume(end, nowMs);
-        if (suspension is null && (evidence.Count > 0 || calls.Withheld.Count > 0)) Judge(nowMs);
+        var end = suspension?.Poll(module!.MaxPauseMs, nowMs);
+        if (end is not null) Resume(end.Value, nowMs);
+        var hasFailures = evidence.Count > 0 || calls.Withheld.Count > 0;
+        if (hasFailures && !IsSuspended) Judge(nowMs);
         if (state == CircuitState.Open && probes.IsRunning) Raise(CircuitEvent.ProbeStarted, nowMs);
-        evidence.Share(repeats: suspension is not null || calls.Withheld.Count > 0, calls.Withheld.Count > 0 ? CountUnrefuted(nowMs) : 0, nowMs);
 
-        var dueMs = suspension?.DueMs ?? VerifiedByMs ?? (calls.Withheld.Count > 0 && lingerUntilMs > nowMs ? lingerUntilMs : null);
+        var isWithholding = calls.Withheld.Count > 0;
+        evidence.Share(repeats: IsSuspended || isWithholding, unrefuted: isWithholding ? CountUnrefuted(nowMs) : 0, nowMs);
+        long? lingerEndMs = isWithholding && lingerUntilMs > nowMs ? lingerUntilMs : null;
+        var dueMs = suspension?.DueMs ?? VerifiedByMs ?? lingerEndMs;
         if (DueTimes.Earlier(dueMs, evidence.DueMs) is { } earliestMs) host.WakeAt(earliestMs);
+    }
+
+    private static bool MayWait(Failure failure, long nowMs)
+    {
+        var waitedMs = nowMs - failure.StartedMs - failure.Outcome.DurationMs;
+        return failure.Call.HasWorked && waitedMs < PatienceMs;
     }
 
     private void Raise(CircuitEvent happened, long nowMs)
@@ -169,25 +184,73 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
         stateSinceMs = nowMs;
     }
 
+    private void ProbeReturned(ModuleCall original, in CallOutcome outcome, long nowMs)
+    {
+        Attempts.Add(outcome);
+        if (outcome.IsSuccess) Succeeded(original, nowMs - outcome.DurationMs, nowMs);
+        else ProbeFailed(original, outcome, nowMs);
+    }
+
+    private void CallEnded(ModuleCall call, in CallOutcome outcome, bool releases, long nowMs)
+    {
+        if (calls.Remove(call) is not { } excuse) return;
+        var startedMs = nowMs - outcome.DurationMs;
+        var isOldCode = excuse == Excuse.OldCode;
+        // A failure always has the version of the current code.
+        if (outcome.IsSuccess || !isOldCode) Attempts.Add(outcome);
+        if (outcome.IsSuccess && excuse == Excuse.None) Succeeded(call, startedMs, nowMs);
+
+        var hasFailed = !outcome.IsSuccess && outcome.Kind != CallOutcomeKind.Deferred;
+        if (!hasFailed) host.Post(new CallReturned(call.Id, outcome, true));
+        else if (excuse == Excuse.None) Failed(new Failure(call, outcome, releases, startedMs), nowMs);
+        else calls.Defer(new Failure(call, outcome, releases || isOldCode, startedMs));
+    }
+
+    // Decides between an outage, which suspends the module, and bad stations or records, whose failures become final.
     private void Judge(long nowMs)
     {
-        bool IsQuiet() => calls.Witnesses == 0 && nowMs >= lingerUntilMs;
-        // The successes of older records have cleared the evidence of these failures, but have not refuted it.
-        if (IsQuiet()) calls.Withheld.FindAll(failure => AwaitsNewerRecord(failure, nowMs)).ForEach(failure => AddEvidence(failure.Call, nowMs));
-        if (!MaySuspend || !evidence.IsSufficient(nowMs))
+        if (IsQuiet(nowMs)) RestoreEvidence(nowMs);
+        var suggestsOutage = MaySuspend && evidence.IsSufficient(nowMs);
+        if (!suggestsOutage)
         {
-            if (state == CircuitState.Verifying) Raise(CircuitEvent.EvidenceExpired, nowMs);
-            // A handler that still hangs keeps the next batches from showing an outage.
-            foreach (var failure in !MaySuspend || IsQuiet() ? calls.TakeWithheld(_ => true) : [])
-                Settle(failure, isUndecided: failure is { Releases: false, Call.Module.HandlerOf: not null }, nowMs);
+            Dismiss(nowMs);
+            return;
         }
+
+        var hasControl = probes.HasSucceededFor(evidence.NewestRecordMs);
         // Calls that hang can keep the control call from starting.
-        else if (!probes.HasSucceededFor(evidence.NewestRecordMs) || nowMs >= VerifiedByMs) Trip(nowMs);
-        else if (calls.Withheld.Count > 0)
+        var isVerificationOverdue = nowMs >= VerifiedByMs;
+        if (!hasControl || isVerificationOverdue) Trip(nowMs);
+        else if (calls.Withheld.Count > 0) Verify(nowMs);
+    }
+
+    // No running call can add evidence, and the wait for further records and for other nodes has ended.
+    private bool IsQuiet(long nowMs) => calls.Witnesses == 0 && nowMs >= lingerUntilMs;
+
+    // The successes of older records have cleared the evidence of these failures, but have not refuted it.
+    private void RestoreEvidence(long nowMs)
+    {
+        foreach (var failure in calls.Withheld)
+            if (AwaitsNewerRecord(failure, nowMs)) AddEvidence(failure.Call, nowMs);
+    }
+
+    private void Dismiss(long nowMs)
+    {
+        if (state == CircuitState.Verifying) Raise(CircuitEvent.EvidenceExpired, nowMs);
+        var expectsEvidence = MaySuspend && !IsQuiet(nowMs);
+        if (expectsEvidence) return;
+        foreach (var failure in calls.TakeWithheld(_ => true))
         {
-            if (state == CircuitState.Closed) Raise(CircuitEvent.Suspected, nowMs);
-            probes.RunControl(calls.Running);
+            // A handler that still hangs keeps the next batches from showing an outage.
+            var isHangingHandler = failure is { Releases: false, Call.Module.HandlerOf: not null };
+            Settle(failure, isUndecided: isHangingHandler, nowMs);
         }
+    }
+
+    private void Verify(long nowMs)
+    {
+        if (state == CircuitState.Closed) Raise(CircuitEvent.Suspected, nowMs);
+        probes.RunControl(calls.Running);
     }
 
     private void Failed(Failure failure, long nowMs)
@@ -195,12 +258,16 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
         var call = failure.Call;
         lastFailure = failure.Outcome;
         // While older records still succeed, the same failures would suspend the module again after each probe.
-        var isPremature = call.IsRepeat && nowMs - lastSuccess?.EndMs < LingerMs && AwaitsNewerRecord(failure, nowMs);
+        var olderRecordsSucceed = HasSucceededWithin(LingerMs, nowMs) && AwaitsNewerRecord(failure, nowMs);
+        var isPremature = call.IsRepeat && olderRecordsSucceed;
         if (isPremature) lingerUntilMs = Math.Max(lingerUntilMs, lastSuccess!.Value.EndMs + LingerMs);
         else AddEvidence(call, nowMs);
-        if (suspension is null && MaySuspend && failure.Outcome.IsUnloadable) Trip(nowMs);
+        var mayTrip = MaySuspend && !IsSuspended;
+        if (mayTrip && failure.Outcome.IsUnloadable) Trip(nowMs);
+
         // No other call runs beside an isolated one, so no evidence can arrive. Its repetition is an ordinary call.
-        if (suspension is not null || (MaySuspend && call is { IsIsolated: true, HasWorked: true })) calls.Defer(failure);
+        var lacksWitnesses = MaySuspend && call is { IsIsolated: true, HasWorked: true };
+        if (IsSuspended || lacksWitnesses) calls.Defer(failure);
         else if (!failure.IsFinal) calls.Post(failure);
         else if (MaySuspend) calls.Withhold(failure with { IsPremature = isPremature });
         else Settle(failure, isUndecided: false, nowMs);
@@ -218,10 +285,11 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
 
     private void AddEvidence(ModuleCall call, long nowMs)
     {
-        if (evidence.Add(call)) lingerUntilMs = nowMs + LingerMs;
+        var isNewStation = evidence.Add(call);
+        if (isNewStation) lingerUntilMs = nowMs + LingerMs;
     }
 
-    private static bool MayWait(Failure failure, long nowMs) => failure.Call.HasWorked && nowMs - failure.StartedMs < PatienceMs + failure.Outcome.DurationMs;
+    private bool HasSucceededWithin(long durationMs, long nowMs) => nowMs - lastSuccess?.EndMs < durationMs;
 
     private bool AwaitsNewerRecord(Failure failure, long nowMs) => MayWait(failure, nowMs) && !probes.HasSucceededFor(failure.Call.PlausibleRecordMs);
 
@@ -232,7 +300,9 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
     {
         var wasSlow = state == CircuitState.Verifying && nowMs - stateSinceMs >= SlowVerificationMs;
         // Thousands of failures can wait for a backlog, so not every success reviews them.
-        var isReviewDue = state != CircuitState.Closed || calls.Withheld.Count < ManyFailures || nowMs / ReviewMs != lastSuccess?.EndMs / ReviewMs;
+        var isCostly = state == CircuitState.Closed && calls.Withheld.Count >= ManyFailures;
+        var wasJustReviewed = nowMs / ReviewMs == lastSuccess?.EndMs / ReviewMs;
+        var skipsReview = isCostly && wasJustReviewed;
         var previousStartMs = lastSuccess?.StartMs ?? long.MinValue;
         lastSuccess = (Math.Max(previousStartMs, startedMs), nowMs);
         streak = null;
@@ -240,26 +310,39 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
         probes.Succeeded(call, nowMs);
         code.Successes++;
         Resume(SuspensionEnd.Success, nowMs);
-        if (calls.Withheld.Count > 0 && isReviewDue) SettleRefuted(wasSlow, previousStartMs, nowMs);
+        if (calls.Withheld.Count > 0 && !skipsReview) SettleRefuted(wasSlow, previousStartMs, nowMs);
     }
 
     private void SettleRefuted(bool wasSlow, long previousStartMs, long nowMs)
     {
         // The calls that the suspension had kept from their first attempt fail beside the premature ones.
         var mayBeOutage = wasSlow || calls.Withheld.Exists(failure => failure.IsPremature);
-        // A timeout during which no call has succeeded also suggests a short outage.
-        bool IsUndecided(Failure failure) => mayBeOutage || (failure.Outcome.Kind == CallOutcomeKind.Timeout && previousStartMs < failure.StartedMs);
-        bool IsDue(Failure failure) => (IsUndecided(failure) && !failure.Call.IsRepeat) || !AwaitsNewerRecord(failure, nowMs);
-        foreach (var failure in calls.TakeWithheld(failure => (wasSlow || failure.StartedMs <= lastSuccess?.StartMs) && IsDue(failure)))
-            Settle(failure, IsUndecided(failure), nowMs);
+        foreach (var failure in calls.TakeWithheld(IsDue)) Settle(failure, IsUndecided(failure), nowMs);
         if (calls.Withheld.Exists(failure => AwaitsNewerRecord(failure, nowMs))) lingerUntilMs = nowMs + LingerMs;
+
+        // A timeout during which no call has succeeded also suggests a short outage.
+        bool IsUndecided(Failure failure)
+        {
+            var hadNoSuccess = previousStartMs < failure.StartedMs;
+            return mayBeOutage || (failure.IsTimeout && hadNoSuccess);
+        }
+
+        bool IsDue(Failure failure)
+        {
+            var hasLaterSuccess = failure.StartedMs <= lastSuccess?.StartMs;
+            if (!hasLaterSuccess && !wasSlow) return false;
+            var getsRepetition = IsUndecided(failure) && !failure.Call.IsRepeat;
+            return getsRepetition || !AwaitsNewerRecord(failure, nowMs);
+        }
     }
 
     // An undecided call is repeated once.
     private void Settle(Failure failure, bool isUndecided, long nowMs)
     {
         var isOutdated = failure.IsPremature && probes.HasSucceededFor(failure.Call.PlausibleRecordMs);
-        if (MaySuspend && (isOutdated || (isUndecided && failure.Call is { HasWorked: true, IsRepeat: false })))
+        var getsRepetition = isUndecided && failure.Call is { HasWorked: true, IsRepeat: false };
+        var isRepeated = isOutdated || getsRepetition;
+        if (MaySuspend && isRepeated)
         {
             calls.Defer(failure);
             return;
@@ -267,7 +350,8 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
 
         var isDuringOutage = state == CircuitState.Disabled || evidence.Count >= OutageEvidence.StationsNeeded;
         streak ??= new FailureStreak(nowMs);
-        if (streak.Add(failure.Call, isDuringOutage, nowMs - lastSuccess?.EndMs < PatienceMs)) host.Renew(name);
+        var suspectsWorkers = streak.Add(failure.Call, isDuringOutage, HasSucceededWithin(PatienceMs, nowMs));
+        if (suspectsWorkers) host.Renew(name);
         code.Failures++;
         calls.Post(failure);
     }
@@ -283,8 +367,13 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
 
     private void Resume(SuspensionEnd cause, long nowMs)
     {
-        var happened = cause == SuspensionEnd.NoEvidence ? CircuitEvent.EvidenceExpired : CircuitEvent.GaveUp;
-        Raise(cause == SuspensionEnd.Success ? CircuitEvent.Succeeded : happened, nowMs);
+        var happened = cause switch
+        {
+            SuspensionEnd.Success => CircuitEvent.Succeeded,
+            SuspensionEnd.NoEvidence => CircuitEvent.EvidenceExpired,
+            _ => CircuitEvent.GaveUp,
+        };
+        Raise(happened, nowMs);
         if (state == CircuitState.Closed) evidence.Clear();
         if (suspension is null) return;
         host.Post(new ModuleResumed(name));

@@ -27,7 +27,11 @@ internal sealed class Suspension(string module, ISupervisorHost host, ProbeRunne
 
     public long PausedMs { get; private set; }
 
-    public void ProbeAtOnce(long nowMs) => backoff = (DueMs = nowMs, FirstProbeMs / 2);
+    public void ProbeAtOnce(long nowMs)
+    {
+        DueMs = nowMs;
+        backoff = (nowMs, FirstProbeMs / 2);
+    }
 
     /// <param name="isFounded">True if enough stations have failed, or if the code cannot be loaded.</param>
     public void Receive(ReportHeldCalls report, bool isFounded, long nowMs)
@@ -36,7 +40,7 @@ internal sealed class Suspension(string module, ISupervisorHost host, ProbeRunne
         isPaused |= report.IsPaused;
         hasWorked |= report.HasWorked;
         othersWork |= report.OthersWork;
-        if (report.Offer is not { } call || backoff.DueMs > nowMs || probes.IsRunning) return;
+        if (report.Offer is not { } call || !NeedsProbe(nowMs)) return;
         DueMs = Math.Min(DueMs, nowMs + OffersMs);
         if (offer is null || Rank(call).CompareTo(Rank(offer)) > 0) offer = call;
     }
@@ -46,9 +50,7 @@ internal sealed class Suspension(string module, ISupervisorHost host, ProbeRunne
     {
         if (nowMs < DueMs) return null;
         if (isPaused) PausedMs += nowMs - polledMs;
-        if (PausedMs >= maxPauseMs) return SuspensionEnd.MaxPause;
-        if (isPaused && !hasWorked && othersWork) return SuspensionEnd.NeverWorked;
-        if (nowMs - foundedMs >= UnfoundedMs) return SuspensionEnd.NoEvidence;
+        if (FindEnd(maxPauseMs, nowMs) is { } end) return end;
         if (offer is not null)
         {
             probes.Start(offer);
@@ -60,13 +62,24 @@ internal sealed class Suspension(string module, ISupervisorHost host, ProbeRunne
         isPaused = false;
         polledMs = nowMs;
         DueMs = nowMs + PollMs;
-        var needsProbe = backoff.DueMs <= nowMs && !probes.IsRunning;
+        var needsProbe = NeedsProbe(nowMs);
         if (needsProbe) requested = requested == ProbeKind.Oldest ? ProbeKind.Newest : ProbeKind.Oldest;
         // Calls can enter the queue after the suspension began, for example when their worker process dies.
         host.Withdraw(module);
         host.Post(new HeldCallsRequested(module, needsProbe ? requested : null));
         return null;
     }
+
+    private SuspensionEnd? FindEnd(long maxPauseMs, long nowMs)
+    {
+        if (PausedMs >= maxPauseMs) return SuspensionEnd.MaxPause;
+        var delaysWorkingModules = isPaused && othersWork;
+        if (delaysWorkingModules && !hasWorked) return SuspensionEnd.NeverWorked;
+        if (nowMs - foundedMs >= UnfoundedMs) return SuspensionEnd.NoEvidence;
+        return null;
+    }
+
+    private bool NeedsProbe(long nowMs) => backoff.DueMs <= nowMs && !probes.IsRunning;
 
     private (bool, long) Rank(ModuleCall call) => (call.HasWorked, requested == ProbeKind.Oldest ? -call.RecordMs : call.RecordMs);
 }
