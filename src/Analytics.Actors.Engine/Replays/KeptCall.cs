@@ -26,8 +26,8 @@ internal sealed class KeptCall
         State = KeptCallState.Parser.ParseFrom(deadLetter.Bytes.Span);
         foreach (var dependency in State.Call?.FailedDependencies ?? [])
         {
-            InputObstacle ??= CallDetails.ParseIds(dependency.DeadLetters) is [var id, ..] ? FillIn(dependency.Topic, causes.GetValueOrDefault(id))
-                : "The call was skipped while an earlier call of its dependency hung. Use analytics recompute --deployed.";
+            InputObstacle = FillIn(dependency, causes);
+            if (InputObstacle is not null) break;
         }
 
         if (State.Call is null) InputObstacle = "The inputs of these calls have exceeded deadLetters.bytesPerModule. Use analytics recompute --deployed.";
@@ -46,8 +46,10 @@ internal sealed class KeptCall
         get
         {
             if (State.Call.FailedDependencies.Count == 0) return true;
+            if (State.Call.Unrequested) return false;
             var missing = State.Call.Topics.Count(topic => topic.Status == (int)TopicStatus.Missing && Module!.RequiredTopics.Contains(topic.Topic));
-            return !State.Call.Unrequested && (missing == 0 || Module!.IsCompleteWithout(missing) || Module.OnIncomplete == IncompletePolicy.Call);
+            if (missing == 0) return true;
+            return Module!.IsCompleteWithout(missing) || Module.OnIncomplete == IncompletePolicy.Call;
         }
     }
 
@@ -68,7 +70,8 @@ internal sealed class KeptCall
         if (State.HasCrashed && !isNamed) return "The call has terminated a node's process. Fix the module, and replay the dead letter by its id.";
         if (module.Handler is not null && !withHandler) return $"Module {name} has a batch handler. Add --with-handler to call it with the past results.";
         // The high revision of a replay would hide the later live results of the window.
-        var isOpen = State.Call.Batches.Any(batch => batch.HasWindowStartMs && nowMs < batch.WindowStartMs + module.Batch.LengthMs + module.Batch.LatenessMs);
+        var closesAfterMs = module.Batch.LengthMs + module.Batch.LatenessMs;
+        var isOpen = State.Call.Batches.Any(batch => batch.HasWindowStartMs && nowMs < batch.WindowStartMs + closesAfterMs);
         return isOpen ? $"The call belongs to a window of module {name} that is still open. Replay it after the window has ended." : null;
     }
 
@@ -85,7 +88,7 @@ internal sealed class KeptCall
         // A live call would have opened a batch for the single result of its dependency.
         if (call is { Batches: [], FailedDependencies: [var dependency, ..] } && Module!.Batch.Kind == BatchKind.Record)
             batches.Add(new PendingBatch($"{dependency.Topic}:replay.{dependency.DeadLetters[^1]}", default, -1));
-        var startMs = Module!.Forecast is null ? null : StationForecast.StartOf(Module, new Trigger(0, Module.Name) { Captured = CapturedOf(State, pipeline) });
+        var startMs = ForecastStartMsOf(Module!);
         var output = outcome.Kind == CallOutcomeKind.Result ? OutputOf(outcome.Json) : null;
         return new ReplayedCall(DeadLetter with { Bytes = default }, outcome, batches, SavedFragments.SpanOf(call), call.CapturedMs, startMs, output)
         {
@@ -96,34 +99,56 @@ internal sealed class KeptCall
     private static CapturedInput CapturedOf(KeptCallState state, PipelineConfiguration pipeline) =>
         new(state.Call.CapturedMs, [.. state.Call.Topics.Select(topic => SavedFragments.LoadTopic(topic, pipeline))]);
 
-    // Returns the reason if the dependency has no outcome.
-    private string? FillIn(string topic, StoredDeadLetter? cause)
+    private long? ForecastStartMsOf(ModuleConfiguration module)
     {
+        if (module.Forecast is null) return null;
+        var trigger = new Trigger(0, module.Name) { Captured = CapturedOf(State, pipeline) };
+        return StationForecast.StartOf(module, trigger);
+    }
+
+    // Adds the replayed result of a dependency to the input. Returns the reason if the dependency has no outcome.
+    private string? FillIn(FailedDependency dependency, IReadOnlyDictionary<DeadLetterId, StoredDeadLetter> causes)
+    {
+        if (CallDetails.ParseIds(dependency.DeadLetters) is not [var id, ..])
+            return "The call was skipped while an earlier call of its dependency hung. Use analytics recompute --deployed.";
+        var cause = causes.GetValueOrDefault(id);
         if (cause is null or { State: DeadLetterState.Discarded } or { DeadLetter.Reason.Code: DeadLetter.CallsDropped })
             return "The call depends on a failed call that was discarded, dropped or has expired. Use analytics recompute --deployed.";
         var details = cause.DeadLetter.Call!;
         if (cause.State == DeadLetterState.Open) return $"The call depends on a call of module {details.Module} that has not been replayed successfully.";
-        for (var index = 0; index < State.Call.Topics.Count && !details.Output.IsEmpty; index++)
+        if (!details.Output.IsEmpty) ReplaceTopic(dependency.Topic, details.Output.Span);
+        return null;
+    }
+
+    private void ReplaceTopic(string topic, ReadOnlySpan<byte> output)
+    {
+        for (var index = 0; index < State.Call.Topics.Count; index++)
         {
             if (State.Call.Topics[index].Topic != topic) continue;
-            State.Call.Topics[index] = Core.Protocol.CapturedTopic.Parser.ParseFrom(details.Output.Span);
-            // If the pipeline no longer has the topic, a superfluous result is better than a silent gap.
-            if (Module?.Topics.Contains(topic) != true || pipeline.Triggers(topic, Module)) State.Call.Unrequested = false;
+            State.Call.Topics[index] = Core.Protocol.CapturedTopic.Parser.ParseFrom(output);
+            if (MayTrigger(topic)) State.Call.Unrequested = false;
         }
+    }
 
-        return null;
+    // If the pipeline no longer has the topic, a superfluous result is better than a silent gap.
+    private bool MayTrigger(string topic)
+    {
+        if (Module is not { } module || !module.Topics.Contains(topic)) return true;
+        return pipeline.Triggers(topic, module);
     }
 
     // Applies the result to a copy of the output's window, as it was when the call failed.
     private byte[]? OutputOf(ReadOnlyMemory<byte> result)
     {
-        if (!pipeline.Topics.TryGetValue(Module!.OutputTopic, out var topic) || !pipeline.Modules.Values.Any(reader => reader.Topics.Contains(topic.Name)))
-            return null;
+        if (!pipeline.Topics.TryGetValue(Module!.OutputTopic, out var topic)) return null;
+        var hasReaders = pipeline.Modules.Values.Any(reader => reader.Topics.Contains(topic.Name));
+        if (!hasReaders) return null;
         var timeMs = State.Call.CapturedMs;
         var window = TopicWindows.Load(topic, pipeline.TimeZone, State.OutputWindow.Span);
         ReadOnlyMemory<byte>[] items = [UploadWriter.Item(DeadLetter.Station, result)];
-        return window.Receive(new WindowEvent(items, timeMs), timeMs).Changed
-            ? SavedFragments.SaveTopic(Inputs.Capture(topic.Name, window, timeMs), null).ToByteArray() : null;
+        var update = window.Receive(new WindowEvent(items, timeMs), timeMs);
+        if (!update.Changed) return null;
+        return SavedFragments.SaveTopic(Inputs.Capture(topic.Name, window, timeMs), null).ToByteArray();
     }
 }
 

@@ -28,17 +28,21 @@ internal sealed class ReplayUploads(ModuleConfiguration module, ShardOutputs out
         List<(PendingBatch Batch, ReplayedCall Call)> members = [];
         foreach (var call in calls.OrderBy(call => call.DeadLetter.TimeMs).ThenBy(call => call.DeadLetter.Id))
         {
-            if (!UpdateDeadLetter(call, by) || call.Outcome.Kind == CallOutcomeKind.Nothing) continue;
+            var wasOpen = UpdateDeadLetter(call, by);
+            if (!wasOpen || call.Outcome.Kind == CallOutcomeKind.Nothing) continue;
+            // The dead letter lists only the windows that have no newer result.
             var windows = call.DeadLetter.Call!.Windows.ToHashSet(StringComparer.Ordinal);
-            if (windows.Count == 0 && call.Span is not null) continue;
-            members.AddRange(call.Batches.Where(batch => batch.WindowStartMs is null || windows.Contains(batch.BatchId)).Select(batch => (batch, call)));
+            var isSuperseded = call.Span is not null && windows.Count == 0;
+            if (isSuperseded) continue;
+            var current = call.Batches.Where(batch => batch.WindowStartMs is null || windows.Contains(batch.BatchId));
+            members.AddRange(current.Select(batch => (batch, call)));
             if (call is { Batches: [], Outcome.IsSuccess: true }) UploadSingle(call);
         }
 
         // A re-created topic reuses the batch ids of records.
         var batches = members.GroupBy(member => (member.Batch.BatchId, member.Batch.WindowStartMs ?? member.Batch.Source.Incarnation));
-        foreach (var (batch, recordMs) in batches.Select(batch => (Batch: batch, RecordMs: batch.Max(RecordMsOf))).OrderBy(one => one.RecordMs))
-            UploadBatch(batch.Key.BatchId, recordMs, batch.Select(member => member.Call));
+        foreach (var batch in batches.OrderBy(batch => batch.Max(RecordMsOf)))
+            UploadBatch(batch.Key.BatchId, batch.Max(RecordMsOf), batch.Select(member => member.Call));
     }
 
     private static long RecordMsOf((PendingBatch Batch, ReplayedCall Call) member) =>
@@ -56,9 +60,16 @@ internal sealed class ReplayUploads(ModuleConfiguration module, ShardOutputs out
             return true;
         }
 
-        foreach (var window in call.Outcome.Kind == CallOutcomeKind.Result ? FailedCalls.WindowsOf(module.Name, call.Span, call.Batches) : default)
-            outputs.DeadLetters.Change(new CallsSuperseded(deadLetter.Station, module.Name, window, call.FailedWindowMs, id, deadLetter.TimeMs));
+        if (call.Outcome.Kind == CallOutcomeKind.Result) SupersedeEarlierCalls(call);
         return outputs.DeadLetters.Close(deadLetter, DeadLetterState.Replayed, by, nowMs, call.Output);
+    }
+
+    private void SupersedeEarlierCalls(ReplayedCall call)
+    {
+        var deadLetter = call.DeadLetter;
+        var id = deadLetter.Id!.Value;
+        foreach (var window in FailedCalls.WindowsOf(module.Name, call.Span, call.Batches))
+            outputs.DeadLetters.Change(new CallsSuperseded(deadLetter.Station, module.Name, window, call.FailedWindowMs, id, deadLetter.TimeMs));
     }
 
     private void UploadSingle(ReplayedCall call)
@@ -114,7 +125,11 @@ internal sealed class ReplayUploads(ModuleConfiguration module, ShardOutputs out
             OtherForecastStarts = Others(call => call.ForecastStartMs),
         };
 
-        List<KeyValuePair<string, T>>? Others<T>(Func<ReplayedCall, T> valueOf) => calls.FindAll(call => !Equals(valueOf(call), valueOf(calls[0])))
-            .ConvertAll(call => KeyValuePair.Create(call.DeadLetter.Station, valueOf(call))) is [_, ..] others ? others : null;
+        List<KeyValuePair<string, T>>? Others<T>(Func<ReplayedCall, T> valueOf)
+        {
+            var differing = calls.FindAll(call => !Equals(valueOf(call), valueOf(calls[0])));
+            if (differing.Count == 0) return null;
+            return differing.ConvertAll(call => KeyValuePair.Create(call.DeadLetter.Station, valueOf(call)));
+        }
     }
 }
