@@ -22,7 +22,8 @@ internal sealed class GroupCollector(ModulePool pool)
         lock (gate)
         {
             waiting.Add(call);
-            group = next ??= Task.Run(() => RunGroupAsync(cancellation), CancellationToken.None);
+            next ??= Task.Run(() => RunGroupAsync(cancellation), CancellationToken.None);
+            group = next;
         }
 
         return (await group.ConfigureAwait(false))[call.Input.Station];
@@ -45,6 +46,7 @@ internal sealed class GroupCollector(ModulePool pool)
 
         // A repetition must give each station the same position.
         calls.Sort((left, right) => string.CompareOrdinal(left.Input.Station, right.Input.Station));
-        return calls.Select(call => call.Input.Station).Zip(await pool.RunAsync(calls, cancellation).ConfigureAwait(false)).ToDictionary();
+        var outcomes = await pool.RunAsync(calls, cancellation).ConfigureAwait(false);
+        return calls.Select(call => call.Input.Station).Zip(outcomes).ToDictionary();
     }
 }

@@ -17,9 +17,6 @@ internal sealed class Rehearsal(IRehearsedVersion current, IRehearsedVersion nex
 
     private const int ChunkMax = 256, ExamplesMax = 3, FailingExamplesMax = 50;
 
-    // If both versions fail at random, a failure of only the new one recurs with a probability of at most 1 in 4.
-    private const int Recurrences = 10, InconclusiveMax = 5;
-
     private static readonly TimeSpan AddingTime = TimeSpan.FromMinutes(1), ChunkTime = TimeSpan.FromSeconds(2), SlowTime = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan YieldInterval = TimeSpan.FromMilliseconds(50);
 
@@ -55,17 +52,7 @@ internal sealed class Rehearsal(IRehearsedVersion current, IRehearsedVersion nex
         List<string> warnings = [];
         try
         {
-            for (var (first, size) = (0, 1); first < stations.Count && !IsLate && !IsDecided();)
-            {
-                await YieldAsync(stop.Token).ConfigureAwait(false);
-                var chunkAt = time.GetTimestamp();
-                await CompareAsync(await read(stations.Skip(first).Take(size), stop.Token).ConfigureAwait(false), stop.Token).ConfigureAwait(false);
-                first += size;
-                // Large chunks fill vectorized groups and overlap the retry delays. Small chunks keep a slow model within the time.
-                var took = time.GetElapsedTime(chunkAt);
-                size = Math.Clamp(took >= ChunkTime ? size / 2 : next.HasGroups && took < ChunkTime / 4 ? 16 * size : 2 * size, 1, ChunkMax);
-            }
-
+            await CompareAllAsync(stations, read, stop.Token).ConfigureAwait(false);
             if (!IsDecided()) await ConfirmAsync(stop.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
@@ -75,16 +62,47 @@ internal sealed class Rehearsal(IRehearsedVersion current, IRehearsedVersion nex
 
         foreach (var (difference, evidence) in differences)
         {
-            // A difference that there was no time to repeat counts, except the failure of a flaky module.
-            var isConfirmed = evidence.ConfirmedBy is not null
-                || (!evidence.HasVanished && (difference.Kind != Difference.Failure || modules[difference.Module].Repaired == 0));
-            if (!isConfirmed && difference.Kind == Difference.Failure && !worked.Contains(difference.Module))
+            var isConfirmed = evidence.ConfirmedBy is not null || CountsUnrepeated(difference, evidence);
+            var hasNeverWorked = difference.Kind == Difference.Failure && !worked.Contains(difference.Module);
+            if (hasNeverWorked && !isConfirmed)
                 warnings.Add($"The new version of {difference.Module} has never succeeded, and the current version failed during the repetition. Try again.");
-            modules[difference.Module].Differences.Add(
-                new(difference.Kind, difference.Field, evidence.Stations, evidence.ConfirmedBy ?? evidence.Examples[0].Id, isConfirmed));
+            var example = evidence.ConfirmedBy ?? evidence.Examples[0].Id;
+            modules[difference.Module].Differences.Add(new(difference.Kind, difference.Field, evidence.Stations, example, isConfirmed));
         }
 
         return new RehearsalReport { Stations = Stations, Modules = [.. modules.Values], Warnings = warnings };
+    }
+
+    // A difference that there was no time to repeat counts, except the failure of a flaky module.
+    private bool CountsUnrepeated(Difference difference, Evidence evidence)
+    {
+        var mayBeChance = difference.Kind == Difference.Failure && modules[difference.Module].IsFlaky;
+        return !evidence.HasVanished && !mayBeChance;
+    }
+
+    private async Task CompareAllAsync(
+        IReadOnlyList<string> stations, Func<IEnumerable<string>, CancellationToken, Task<List<StoredStation>>> read, CancellationToken cancellation)
+    {
+        var first = 0;
+        var size = 1;
+        while (first < stations.Count)
+        {
+            if (IsLate || IsDecided()) return;
+            await YieldAsync(cancellation).ConfigureAwait(false);
+            var chunkAt = time.GetTimestamp();
+            var chunk = await read(stations.Skip(first).Take(size), cancellation).ConfigureAwait(false);
+            await CompareAsync(chunk, cancellation).ConfigureAwait(false);
+            first += size;
+            size = Math.Clamp(NextChunkSize(size, time.GetElapsedTime(chunkAt)), 1, ChunkMax);
+        }
+    }
+
+    // Large chunks fill vectorized groups and overlap the retry delays. Small chunks keep a slow model within the time.
+    private int NextChunkSize(int size, TimeSpan took)
+    {
+        if (took >= ChunkTime) return size / 2;
+        var isQuickGroup = next.HasGroups && took < ChunkTime / 4;
+        return isQuickGroup ? 16 * size : 2 * size;
     }
 
     // The wait is limited, because the fix for a backlog must be deployable during that backlog.
@@ -97,15 +115,7 @@ internal sealed class Rehearsal(IRehearsedVersion current, IRehearsedVersion nex
     private async Task CompareAsync(List<StoredStation> chunk, CancellationToken cancellation)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        var tasks = chunk.ConvertAll(async station =>
-        {
-            var pairs = await RunBothAsync(station, stop.Token).ConfigureAwait(false);
-            // A private state can hide a difference: the module may skip data that it has seen, or the new version may have corrupted the state.
-            var hidden = station.States.Select(state => state.Name).Where(name => pairs.GetValueOrDefault(name)?.IsInconclusive == true).ToList();
-            var fresh = station with { WithoutState = hidden };
-            return hidden.Count > 0 && await RunBothAsync(fresh, stop.Token).ConfigureAwait(false) is var again && again[hidden[0]].Current!.HasResult
-                ? (fresh, again) : (station, pairs);
-        });
+        var tasks = chunk.ConvertAll(station => RunStationAsync(station, stop.Token));
         await foreach (var task in Task.WhenEach(tasks).ConfigureAwait(false))
         {
             if (task.IsCanceled) continue;
@@ -114,11 +124,24 @@ internal sealed class Rehearsal(IRehearsedVersion current, IRehearsedVersion nex
             if (next.HasGroups) groupOf[station.Id] = chunk;
             foreach (var pair in pairs.Values) Add(station, pair);
             // Each further station that hangs would cost another timeout.
-            if (IsDecided() || (IsLate && pairs.Values.Any(pair => pair.New.IsSlow || pair.Current?.IsSlow == true)))
-                await stop.CancelAsync().ConfigureAwait(false);
+            var isTooSlow = IsLate && pairs.Values.Any(pair => pair.IsSlow);
+            if (IsDecided() || isTooSlow) await stop.CancelAsync().ConfigureAwait(false);
         }
 
         cancellation.ThrowIfCancellationRequested();
+    }
+
+    // A private state can hide a difference: the module may skip data that it has seen, or the new version may have corrupted the state.
+    private async Task<(StoredStation Station, Dictionary<string, RunPair> Pairs)> RunStationAsync(StoredStation station, CancellationToken cancellation)
+    {
+        var pairs = await RunBothAsync(station, cancellation).ConfigureAwait(false);
+        var hidden = station.States.Select(state => state.Name).Where(name => pairs.GetValueOrDefault(name)?.IsInconclusive == true).ToList();
+        if (hidden.Count == 0) return (station, pairs);
+
+        var fresh = station with { WithoutState = hidden };
+        var again = await RunBothAsync(fresh, cancellation).ConfigureAwait(false);
+        var showsMore = again[hidden[0]].Current!.HasResult;
+        return showsMore ? (fresh, again) : (station, pairs);
     }
 
     // Both versions run at the same time, so a busy machine or a short outage affects both.
@@ -139,8 +162,11 @@ internal sealed class Rehearsal(IRehearsedVersion current, IRehearsedVersion nex
         if (pair is { IsNewFailure: true, New.Failure: { Kind: CallOutcomeKind.Timeout, DurationMs: var ms } }) timedOut += TimeSpan.FromMilliseconds(ms);
         foreach (var difference in pair.FindDifferences().Where(found => found.Field.Length == 0 || module.Fields.ContainsKey(found.Field)))
         {
-            if (!differences.TryGetValue(difference, out var evidence)) differences.Add(difference, evidence = new Evidence());
-            if (evidence.Stations++ < (difference.Kind == Difference.Failure ? FailingExamplesMax : ExamplesMax)) evidence.Examples.Add(station);
+            if (!differences.ContainsKey(difference)) differences.Add(difference, new Evidence());
+            var evidence = differences[difference];
+            var examplesMax = difference.Kind == Difference.Failure ? FailingExamplesMax : ExamplesMax;
+            if (evidence.Stations < examplesMax) evidence.Examples.Add(station);
+            evidence.Stations++;
         }
     }
 
@@ -157,32 +183,40 @@ internal sealed class Rehearsal(IRehearsedVersion current, IRehearsedVersion nex
             await RepeatAsync(example.Key, [.. example.Where(difference => !IsConfirmed(difference))], cancellation).ConfigureAwait(false);
     }
 
-    private async Task RepeatAsync(StoredStation station, List<Difference> open, CancellationToken cancellation)
+    private async Task RepeatAsync(StoredStation station, List<Difference> unconfirmed, CancellationToken cancellation)
     {
         var begunAt = time.GetTimestamp();
-        var recurred = open.ToDictionary(difference => difference, _ => 0);
+        var open = unconfirmed.ToDictionary(difference => difference, difference => new Recurrence(modules[difference.Module].IsFlaky, HasLiveFailures));
         for (var repetition = 1u; open.Count > 0; repetition++)
         {
-            // A service with a rate limit rejects the second caller, so the order varies without a period.
-            var isSwapped = BitOperations.PopCount(repetition) % 2 == 1;
-            var first = await RunAgainAsync(isSwapped ? next : current, station, cancellation).ConfigureAwait(false);
-            var second = await RunAgainAsync(isSwapped ? current : next, station, cancellation).ConfigureAwait(false);
-            var pairs = isSwapped ? PairsOf(second, first) : PairsOf(first, second);
+            var pairs = await RunInTurnAsync(station, repetition, cancellation).ConfigureAwait(false);
             var found = pairs.Values.SelectMany(pair => pair.FindDifferences()).ToHashSet();
             worked.UnionWith(pairs.Values.Where(pair => pair.New.HasSucceeded).Select(pair => pair.Module));
             var isSlow = time.GetElapsedTime(begunAt) >= SlowTime;
-            open.RemoveAll(difference =>
+            foreach (var (difference, recurrence) in open)
             {
-                differences[difference].HasVanished |= !found.Contains(difference);
-                if (!found.Contains(difference))
-                    return isSlow || pairs[difference.Module].CouldShow(difference) || repetition - recurred[difference] > InconclusiveMax;
-                // Slow calls allow only a few repetitions. They suffice if nothing suggests that the module is flaky.
-                var isSteady = ++recurred[difference] == repetition && modules[difference.Module].Repaired == 0;
-                if (recurred[difference] < (!isSlow || !isSteady ? Recurrences : HasLiveFailures ? 1 : 2)) return false;
-                differences[difference].ConfirmedBy = station.Id;
-                return true;
-            });
+                var sighting = SightingOf(difference, found, pairs[difference.Module]);
+                if (sighting != Sighting.Recurred) differences[difference].HasVanished = true;
+                var verdict = recurrence.Add(sighting, isSlow);
+                if (verdict == RecurrenceVerdict.Confirmed) differences[difference].ConfirmedBy = station.Id;
+                if (verdict != RecurrenceVerdict.Open) open.Remove(difference);
+            }
         }
+    }
+
+    private static Sighting SightingOf(Difference difference, HashSet<Difference> found, RunPair pair)
+    {
+        if (found.Contains(difference)) return Sighting.Recurred;
+        return pair.CouldShow(difference) ? Sighting.Absent : Sighting.Inconclusive;
+    }
+
+    // A service with a rate limit rejects the second caller, so the order varies without a period.
+    private async Task<Dictionary<string, RunPair>> RunInTurnAsync(StoredStation station, uint repetition, CancellationToken cancellation)
+    {
+        var isSwapped = BitOperations.PopCount(repetition) % 2 == 1;
+        var first = await RunAgainAsync(isSwapped ? next : current, station, cancellation).ConfigureAwait(false);
+        var second = await RunAgainAsync(isSwapped ? current : next, station, cancellation).ConfigureAwait(false);
+        return isSwapped ? PairsOf(second, first) : PairsOf(first, second);
     }
 
     private async Task<Dictionary<string, ModuleRun>> RunAgainAsync(IRehearsedVersion version, StoredStation station, CancellationToken cancellation)

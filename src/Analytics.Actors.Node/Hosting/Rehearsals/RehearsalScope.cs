@@ -14,10 +14,17 @@ internal sealed record RehearsalScope(IReadOnlyList<string> Modules, IReadOnlyLi
         var edits = PipelineEdits.Differences(current.Text, next.Text);
         // A version does not cover libraries and undeclared files. If only such files have changed, any module may be affected.
         var hasSameVersions = next.Callables.All(code => isRunning(code.Name));
-        return [.. next.Modules.Values.Where(module => module.Enabled && (!isRunning(module.Name) || edits.Exists(path => Affects(path, module))
-            || (hasSameVersions && module.Code is not null && current.Deployment.ArchiveOf(module.Name) != next.Deployment.ArchiveOf(module.Name))
+        return [.. next.Modules.Values.Where(module => module.Enabled && IsChanged(module)).Select(module => module.Name)];
+
+        bool IsChanged(ModuleConfiguration module)
+        {
+            if (!isRunning(module.Name)) return true;
+            if (edits.Exists(path => Affects(path, module))) return true;
+            var hasOtherArchive = module.Code is not null && current.Deployment.ArchiveOf(module.Name) != next.Deployment.ArchiveOf(module.Name);
+            if (hasSameVersions && hasOtherArchive) return true;
             // The first dependent of a module finds no stored result.
-            || (current.Plans.ReadersOf(module.OutputTopic).IsEmpty && !next.Plans.ReadersOf(module.OutputTopic).IsEmpty))).Select(module => module.Name)];
+            return current.Plans.ReadersOf(module.OutputTopic).IsEmpty && !next.Plans.ReadersOf(module.OutputTopic).IsEmpty;
+        }
     }
 
     /// <summary>Returns these modules and all modules that read their results directly or indirectly, in dependency order.</summary>
@@ -37,20 +44,34 @@ internal sealed record RehearsalScope(IReadOnlyList<string> Modules, IReadOnlyLi
         List<string> called = [], notes = [];
         foreach (var module in affected)
         {
-            var obstacle = module.IsRehearsed ? module.Topics.Select(topic => ObstacleIn(next.Topics[topic], module)).FirstOrDefault(text => text is not null)
-                : "has \"rehearse\": false";
+            var obstacle = ObstacleOf(module);
             if (obstacle is null) called.Add(module.Name);
             else notes.Add($"{module.Name} {obstacle}.");
         }
 
         return new RehearsalScope(called, notes);
 
-        string? ObstacleIn(TopicConfiguration topic, ModuleConfiguration reader) =>
-            topic.OutputOf is { } writer && affected.Exists(module => module.Name == writer)
-                ? !next.IsLocalOutput(topic.Name) ? $"receives the results of {writer} through Kafka"
-                : writer == reader.Name || called.Contains(writer) ? null : $"depends on {writer}, which is not called"
-            : !stored.Topics.TryGetValue(topic.Name, out var before) ? $"reads the new topic {topic.Name}, which has no data yet"
-            : Supplies(before, topic) ? null : $"reads topic {topic.Name}, whose stored windows lack the data of the new declaration";
+        string? ObstacleOf(ModuleConfiguration module)
+        {
+            if (!module.IsRehearsed) return "has \"rehearse\": false";
+            return module.Topics.Select(topic => ObstacleIn(next.Topics[topic], module)).FirstOrDefault(text => text is not null);
+        }
+
+        string? ObstacleIn(TopicConfiguration topic, ModuleConfiguration reader)
+        {
+            var isRewritten = affected.Exists(module => module.Name == topic.OutputOf);
+            if (!isRewritten) return ObstacleInStored(topic, stored);
+            var writer = topic.OutputOf!;
+            if (!next.IsLocalOutput(topic.Name)) return $"receives the results of {writer} through Kafka";
+            var isCalled = writer == reader.Name || called.Contains(writer);
+            return isCalled ? null : $"depends on {writer}, which is not called";
+        }
+    }
+
+    private static string? ObstacleInStored(TopicConfiguration topic, PipelineConfiguration stored)
+    {
+        if (!stored.Topics.TryGetValue(topic.Name, out var before)) return $"reads the new topic {topic.Name}, which has no data yet";
+        return Supplies(before, topic) ? null : $"reads topic {topic.Name}, whose stored windows lack the data of the new declaration";
     }
 
     private static bool Affects(string[] path, ModuleConfiguration module) => path switch
@@ -62,8 +83,14 @@ internal sealed record RehearsalScope(IReadOnlyList<string> Modules, IReadOnlyLi
     };
 
     // A window keeps only what its declaration has selected, so correct code for another selection could fail with it.
-    private static bool Supplies(TopicConfiguration before, TopicConfiguration after) =>
-        LayoutOf(before) == LayoutOf(after) && (before.Fields.Count == 0 || after.Fields.Count > 0) && !SelectionsOf(after).Except(SelectionsOf(before)).Any();
+    private static bool Supplies(TopicConfiguration before, TopicConfiguration after)
+    {
+        if (LayoutOf(before) != LayoutOf(after)) return false;
+        // A declaration without fields selects all of them.
+        var dropsSelection = before.Fields.Count > 0 && after.Fields.Count == 0;
+        var addsSelections = SelectionsOf(after).Except(SelectionsOf(before)).Any();
+        return !dropsSelection && !addsSelections;
+    }
 
     private static string LayoutOf(TopicConfiguration topic) =>
         $"{(topic.SourceName, topic.Transform, topic.View?.Name, topic.Mode, topic.Shape, topic.PeriodMs, topic.Align, topic.Grid?.Keys, topic.DeviceField)}";

@@ -31,9 +31,9 @@ internal sealed class RehearsalService(NodeContext node, SupervisedPool? pool)
 
         var changed = RehearsalScope.FindChanged(pipeline, candidate, next.IsRunning);
         var scope = RehearsalScope.Of(pipeline, candidate, changed);
-        List<string> notes = [.. scope.NotCompared, .. candidate.Handlers
-            .Where(handler => scope.Modules.Contains(handler.HandlerOf) || !next.IsRunning(handler.Name))
-            .Select(handler => $"The batch handler of {handler.HandlerOf} was loaded, but not called.")];
+        var uncalledHandlers = candidate.Handlers.Where(handler => scope.Modules.Contains(handler.HandlerOf) || !next.IsRunning(handler.Name));
+        List<string> notes = [.. scope.NotCompared];
+        notes.AddRange(uncalledHandlers.Select(handler => $"The batch handler of {handler.HandlerOf} was loaded, but not called."));
         await next.LoadAsync(scope.Modules, withHandlers: false, cancellation).ConfigureAwait(false);
         await using var current = new RehearsedVersion(node, pipeline, isRunning: true);
         notes.AddRange(await LoadCurrentAsync(current, pipeline, scope.Modules, cancellation).ConfigureAwait(false));
@@ -75,11 +75,15 @@ internal sealed class RehearsalService(NodeContext node, SupervisedPool? pool)
         if (problems.SelectMany(found => found).FirstOrDefault() is ({ } name, var problem)) throw new ModuleLoadException($"module {name}: {problem}");
         var calls = failed.ToLookup(call => call.Input.Station);
         var stations = new StoredStations(node.Dependencies.Store, node.Options, pipeline);
-        var report = await new Rehearsal(before, after, modules, TimeProvider.System) { HasLiveFailures = true, MustYield = HasWaitingCalls }.RunAsync(
-            [.. calls.Select(station => station.Key)],
-            async (ids, stop) => (await stations.ReadAsync(ids, stop).ConfigureAwait(false)).ConvertAll(one => one with { FailedCall = calls[one.Id].First() }),
-            cancellation).ConfigureAwait(false);
+        var rehearsal = new Rehearsal(before, after, modules, TimeProvider.System) { HasLiveFailures = true, MustYield = HasWaitingCalls };
+        var report = await rehearsal.RunAsync([.. calls.Select(station => station.Key)], ReadWithCallsAsync, cancellation).ConfigureAwait(false);
         return RehearsalReport.Merge([report]);
+
+        async Task<List<StoredStation>> ReadWithCallsAsync(IEnumerable<string> ids, CancellationToken stop)
+        {
+            var stored = await stations.ReadAsync(ids, stop).ConfigureAwait(false);
+            return stored.ConvertAll(station => station with { FailedCall = calls[station.Id].First() });
+        }
     }
 
     private bool HasWaitingCalls() => pool?.Pool.Load.Values.Any(load => load.Waiting > 0) == true;

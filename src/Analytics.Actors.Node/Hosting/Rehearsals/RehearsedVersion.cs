@@ -104,8 +104,8 @@ internal sealed class RehearsedVersion : IRehearsedVersion, IAsyncDisposable
             var (processes, threads, _) = LimitsOf(module.Pool);
             if (module.MaxStations > 0) groups.TryAdd(module.Name, new GroupCollector(pool));
             else slots.TryAdd(module.Name, new SemaphoreSlim(processes * threads));
-            if (module is { SharesSettings: true, Handler: { } handler } && SharedSettings.Check(code[module.Name], code[handler.Name]) is { } unused)
-                problems.Add(new(module.Name, unused));
+            if (module is not { SharesSettings: true, Handler: { } handler }) continue;
+            if (SharedSettings.Check(code[module.Name], code[handler.Name]) is { } unused) problems.Add(new(module.Name, unused));
         }
 
         pool.Use(code);
@@ -122,8 +122,10 @@ internal sealed class RehearsedVersion : IRehearsedVersion, IAsyncDisposable
         {
             foreach (var module in modules)
             {
-                var outcome = runs[module.Name].Failure is null ? await CallAsync(module, copy, delaysRetries, cancellation).ConfigureAwait(false) : null;
-                runs[module.Name].Add(outcome);
+                var run = runs[module.Name];
+                CallOutcome? outcome = null;
+                if (run.Failure is null) outcome = await CallAsync(module, copy, delaysRetries, cancellation).ConfigureAwait(false);
+                run.Add(outcome);
                 copy.Apply(module, outcome);
             }
         }
@@ -159,7 +161,8 @@ internal sealed class RehearsedVersion : IRehearsedVersion, IAsyncDisposable
             return new CallOutcome(CallOutcomeKind.Error, default, failure.Message);
         }
 
-        for (var attempt = 1; input is not null; attempt++)
+        if (input is null) return null;
+        for (var attempt = 1; ; attempt++)
         {
             var outcome = await AttemptAsync(new ModuleCall(default, module, input) { Order = CallOrder.Replay }, cancellation).ConfigureAwait(false);
             if (outcome.Json.Length > node.Options.MaxRecordBytes)
@@ -168,8 +171,6 @@ internal sealed class RehearsedVersion : IRehearsedVersion, IAsyncDisposable
             var delayMs = delaysRetries ? Math.Min(RetryDelayMaxMs, AttemptPolicy.RetryDelayMs(module, attempt, Random.Shared.NextDouble())) : 0;
             await Task.Delay(TimeSpan.FromMilliseconds(delayMs), cancellation).ConfigureAwait(false);
         }
-
-        return null;
     }
 
     private async Task<CallOutcome> AttemptAsync(ModuleCall call, CancellationToken cancellation)

@@ -46,9 +46,7 @@ internal sealed class StationCopy
         states = stored.States.ToDictionary(state => state.Name, state => (ReadOnlyMemory<byte>)state.Json);
         if (stored.FailedCall is { } failed) states[failed.Module.Name] = failed.Input.State;
         foreach (var module in stored.WithoutState) states.Remove(module);
-        if (pipeline.StationTimeZone is { } zone && Load(pipeline.Topics[zone.Topic]).NewestText(new FieldLocator([zone.Member])) is { Length: > 0 } name
-            && LocalClock.TryParse(name, out var clock))
-            ownClock = clock;
+        ownClock = FindOwnClock();
         foreach (var topic in topics) windows[topic] = Load(pipeline.Topics[topic]);
         // Between two hourly records, data can expire that every live call has. So the input has the time of the station's last data.
         timeMs = Math.Min(nowMs, windows.Values.Where(window => window.Topic.Scope == TopicScope.Station).Max(window => window.NewestTimeMs) ?? nowMs);
@@ -58,18 +56,17 @@ internal sealed class StationCopy
     /// <exception cref="ShapeException">The input cannot be built.</exception>
     public ModuleInput? InputOf(ModuleConfiguration module)
     {
-        if (stored.FailedCall is { } failed && failed.Module.Name == module.Name && failed.Module.Topics.SequenceEqual(module.Topics)
-            && !module.Topics.Any(outputs.ContainsKey))
-            return ForRehearsal(module, failed.Input);
+        if (FailedInputOf(module) is { } failed) return ForRehearsal(module, failed);
 
         var (span, entries) = OldestSpanOf(module);
-        CapturedTopic[] topics = [.. module.Topics.Select(topic =>
-            Inputs.Capture(topic, entries.GetValueOrDefault(topic, windows[topic]), timeMs) with { IsStale = !outputs.GetValueOrDefault(topic, true) })];
-        var isTriggered = span is not null || module.IntervalMs is not null
-            || Array.Exists(topics, topic => topic is { Status: not TopicStatus.Missing, IsStale: false } && pipeline.Triggers(topic.Topic, module));
+        CapturedTopic[] topics = [.. module.Topics.Select(topic => Capture(topic, entries.GetValueOrDefault(topic, windows[topic])))];
+        var hasTimer = span is not null || module.IntervalMs is not null;
+        var hasTrigger = Array.Exists(topics, topic => IsFresh(topic) && pipeline.Triggers(topic.Topic, module));
+        if (!hasTimer && !hasTrigger) return null;
         var missing = topics.Count(topic => topic.Status == TopicStatus.Missing && module.RequiredTopics.Contains(topic.Topic));
         var isReady = module.IsCompleteWithout(missing) || module.OnIncomplete == IncompletePolicy.Call;
-        return isTriggered && isReady ? ForRehearsal(module, new CapturedInput(timeMs, topics).ToModuleInput(stored.Id, span, default)) : null;
+        if (!isReady) return null;
+        return ForRehearsal(module, new CapturedInput(timeMs, topics).ToModuleInput(stored.Id, span, default));
     }
 
     /// <param name="outcome">Null if the module was skipped.</param>
@@ -80,6 +77,29 @@ internal sealed class StationCopy
         outputs[module.OutputTopic] = outcome?.Kind == CallOutcomeKind.Result;
         if (outcome is { Kind: CallOutcomeKind.Result, Json: var json }) window.Receive(new WindowEvent([UploadWriter.Item(stored.Id, json)], timeMs), timeMs);
     }
+
+    private static bool IsFresh(CapturedTopic topic) => topic is { Status: not TopicStatus.Missing, IsStale: false };
+
+    private LocalClock? FindOwnClock()
+    {
+        if (pipeline.StationTimeZone is not { } zone) return null;
+        var name = Load(pipeline.Topics[zone.Topic]).NewestText(new FieldLocator([zone.Member]));
+        if (string.IsNullOrEmpty(name)) return null;
+        return LocalClock.TryParse(name, out var clock) ? clock : null;
+    }
+
+    // Returns null if the input of the failed call does not fit this version, or lacks the results of the rehearsed dependencies.
+    private ModuleInput? FailedInputOf(ModuleConfiguration module)
+    {
+        if (stored.FailedCall is not { } failed || failed.Module.Name != module.Name) return null;
+        var hasSameTopics = failed.Module.Topics.SequenceEqual(module.Topics);
+        var hasNewResults = module.Topics.Any(outputs.ContainsKey);
+        return hasSameTopics && !hasNewResults ? failed.Input : null;
+    }
+
+    // The window of a rehearsed module keeps its previous result if the latest call had none.
+    private CapturedTopic Capture(string topic, TopicWindow? window) =>
+        Inputs.Capture(topic, window, timeMs) with { IsStale = !outputs.GetValueOrDefault(topic, true) };
 
     private ModuleInput ForRehearsal(ModuleConfiguration module, ModuleInput input) => new(input.Station, input.TimeMs, input.Fragments, input.Quality)
     {
@@ -94,8 +114,9 @@ internal sealed class StationCopy
         NamedItems<TopicWindow> loaded = default;
         foreach (var (_, window) in topics) loaded.Set(Load(pipeline.Spans[window]));
         var spans = new SpanSet(loaded, spanModule);
-        return spans.OldestOpen() is { } open && spans.Close(open, timeMs) is var (entries, revision)
-            ? (new EventSpan(open.StartMs, open.EndMs, revision), topics.Select(one => one.Topic).Zip(entries).ToDictionary()) : (null, []);
+        if (spans.OldestOpen() is not { } open) return (null, []);
+        if (spans.Close(open, timeMs) is not var (entries, revision)) return (null, []);
+        return (new EventSpan(open.StartMs, open.EndMs, revision), topics.Select(one => one.Topic).Zip(entries).ToDictionary());
     }
 
     private TopicWindow Load(TopicConfiguration topic)

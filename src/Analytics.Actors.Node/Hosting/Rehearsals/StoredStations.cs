@@ -23,8 +23,8 @@ internal sealed class StoredStations(CheckpointStore store, NodeOptions options,
         {
             var keys = await store.ReadKeysAsync(new ShardId(shard), EntityKind.Window, suffixes, cancellation).ConfigureAwait(false);
             total += keys.DistinctBy(StationRows.StationOf).Count();
-            sample = [.. sample.Select(row => row.Key).Concat(keys).GroupBy(key => StationRows.NameOf(key).ToString()).SelectMany(ofTopic => ofTopic
-                .OrderBy(key => Murmur2.Partition(StationRows.StationOf(key), int.MaxValue)).Take(SampleMax).Select((key, rank) => (key, rank)))];
+            var byTopic = sample.Select(row => row.Key).Concat(keys).GroupBy(key => StationRows.NameOf(key).ToString());
+            sample = [.. byTopic.SelectMany(Rank)];
         }
 
         // The topics take turns, so the few stations with a battery are not crowded out.
@@ -39,11 +39,17 @@ internal sealed class StoredStations(CheckpointStore store, NodeOptions options,
         {
             var own = await store.ReadEntitiesAsync(ids.Key, EntityKind.Station, [.. ids], cancellation).ConfigureAwait(false);
             var globals = await store.ReadEntitiesAsync(ids.Key, EntityKind.Global, null, cancellation).ConfigureAwait(false);
-            var windows = (await store.ReadEntitiesAsync(ids.Key, EntityKind.Window, StationRows.WindowKeys(ids, pipeline), cancellation).ConfigureAwait(false))
-                .ToLookup(row => StationRows.StationOf(row.Key));
-            found.AddRange(ids.Except(own.Where(StationRows.IsPaused).Select(row => row.Key)).Select(id => new StoredStation(id, [.. windows[id]], globals)));
+            var windowKeys = StationRows.WindowKeys(ids, pipeline);
+            var windows = await store.ReadEntitiesAsync(ids.Key, EntityKind.Window, windowKeys, cancellation).ConfigureAwait(false);
+            var windowsOf = windows.ToLookup(row => StationRows.StationOf(row.Key));
+            var paused = own.Where(StationRows.IsPaused).Select(row => row.Key);
+            found.AddRange(ids.Except(paused).Select(id => new StoredStation(id, [.. windowsOf[id]], globals)));
         }
 
         return found;
     }
+
+    // The order of the stations' hashes is the same on every node.
+    private static IEnumerable<(string Key, int Rank)> Rank(IEnumerable<string> windowKeys) =>
+        windowKeys.OrderBy(key => Murmur2.Partition(StationRows.StationOf(key), int.MaxValue)).Take(SampleMax).Select((key, rank) => (key, rank));
 }

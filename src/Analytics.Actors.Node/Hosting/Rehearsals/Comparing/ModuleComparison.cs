@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Analytics.Actors.Core.Records;
 
 namespace Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
@@ -62,6 +63,10 @@ internal sealed record ModuleComparison(string Module, bool Changed, bool HasCur
     /// <summary>The stations that fail only with the current version.</summary>
     public int Repaired { get; set; }
 
+    /// <summary>True if the failures of the current version show that the module can fail by chance.</summary>
+    [JsonIgnore]
+    public bool IsFlaky => Repaired > 0;
+
     public VersionTotals Current { get; set; }
     public VersionTotals New { get; set; }
     public OrderedDictionary<string, FieldComparison> Fields { get; init; } = new(StringComparer.Ordinal);
@@ -71,7 +76,8 @@ internal sealed record ModuleComparison(string Module, bool Changed, bool HasCur
     /// <summary>Adds up the comparisons of several nodes. A node that has the current version outranks those that lack it.</summary>
     public static ModuleComparison Merge(IReadOnlyList<ModuleComparison> all)
     {
-        var parts = all.Where(part => part.HasCurrent || !all.Any(other => other is { HasCurrent: true, Stations: > 0 })).ToList();
+        var hasComparison = all.Any(part => part is { HasCurrent: true, Stations: > 0 });
+        var parts = all.Where(part => part.HasCurrent || !hasComparison).ToList();
         var total = new ModuleComparison(parts[0].Module, parts.Exists(part => part.Changed), parts.TrueForAll(part => part.HasCurrent))
         {
             Partial = parts[0].Partial,
@@ -98,21 +104,26 @@ internal sealed record ModuleComparison(string Module, bool Changed, bool HasCur
         if (pair.New.WasCalled || pair.Current?.WasCalled == true) Stations++;
         if (pair is { Current.Failure: not null, New.HasSucceeded: true }) Repaired++;
         var isTimed = pair.New.HasSucceeded && pair.Current?.HasSucceeded != false;
-        Current += TotalsOf(pair.Current);
-        New += TotalsOf(pair.New);
+        Current += TotalsOf(pair.Current, isTimed);
+        New += TotalsOf(pair.New, isTimed);
         if (pair is { IsNewFailure: true, New.Failure.Reason: var error }) AddError(new(ErrorGroup.IdOf(Module, error, station), error, 1, station));
         if (pair.Results.LastOrDefault() is not ({ } before, { } after)) return;
         Compared++;
         foreach (var path in before.Fields.Keys.Union(after.Fields.Keys))
             AddField(path, FieldTotals.Of(before.Fields.GetValueOrDefault(path)), FieldTotals.Of(after.Fields.GetValueOrDefault(path)));
+    }
 
-        VersionTotals TotalsOf(ModuleRun? run) =>
-            run is null ? default : new(run.Failure is null ? 0 : 1, run.HasResult ? 1 : 0, isTimed ? 1 : 0, isTimed ? run.DurationMs!.Value : 0);
+    private static VersionTotals TotalsOf(ModuleRun? run, bool isTimed)
+    {
+        if (run is null) return default;
+        var totals = new VersionTotals(Failed: run.Failure is null ? 0 : 1, Results: run.HasResult ? 1 : 0, Timed: 0, TotalMs: 0);
+        return isTimed ? totals with { Timed = 1, TotalMs = run.DurationMs!.Value } : totals;
     }
 
     private void AddField(string path, FieldTotals current, FieldTotals next)
     {
-        if (Fields.TryGetValue(path, out var known) || Fields.Count < ResultProfile.FieldsMax) Fields[path] = new(known.Current + current, known.New + next);
+        var isKnown = Fields.TryGetValue(path, out var known);
+        if (isKnown || Fields.Count < ResultProfile.FieldsMax) Fields[path] = new(known.Current + current, known.New + next);
     }
 
     private void AddError(ErrorGroup error)

@@ -32,8 +32,16 @@ internal sealed class ResultField(string? parent)
     /// <summary>The mean absolute value, in which positive and negative numbers do not cancel out.</summary>
     public double Magnitude => absoluteSum / Math.Max(1, Numbers);
 
-    public string TypeName => Depth > 0 && Filled + Blanks == 0 ? "empty list"
-        : string.Concat(Enumerable.Repeat("list of ", Depth)) + (Types == FieldTypes.None ? "null" : $"{Types}".ToLowerInvariant());
+    public string TypeName
+    {
+        get
+        {
+            var hasValues = Filled + Blanks > 0;
+            if (Depth > 0 && !hasValues) return "empty list";
+            var element = Types == FieldTypes.None ? "null" : $"{Types}".ToLowerInvariant();
+            return string.Concat(Enumerable.Repeat("list of ", Depth)) + element;
+        }
+    }
 
     public void AddList(int depth) => Depth = Math.Max(Depth, depth);
 
@@ -50,8 +58,15 @@ internal sealed class ResultField(string? parent)
         };
         Types |= type;
         if (type == FieldTypes.Number) Numbers++;
-        if (isFilled) (Filled, sum, absoluteSum) = (Filled + 1, sum + number, absoluteSum + Math.Abs(number));
-        else Blanks++;
+        if (!isFilled)
+        {
+            Blanks++;
+            return;
+        }
+
+        Filled++;
+        sum += number;
+        absoluteSum += Math.Abs(number);
     }
 }
 
@@ -78,8 +93,10 @@ internal sealed class ResultProfile
         {
             var name = field.Name.Length <= NameLengthMax ? field.Name : string.Concat(field.Name.EnumerateRunes().Take(NameLengthMax));
             var path = parent is null ? name : $"{parent}.{(IsId(name) ? "*" : name)}";
-            if (!Fields.TryGetValue(path, out var profile) && Fields.Count < FieldsMax) Fields.Add(path, profile = new ResultField(parent));
-            if (profile is not null) AddValue(field.Value, path, profile, 0);
+            var isNew = !Fields.ContainsKey(path);
+            if (isNew && Fields.Count >= FieldsMax) continue;
+            if (isNew) Fields.Add(path, new ResultField(parent));
+            AddValue(field.Value, path, Fields[path], 0);
         }
     }
 

@@ -47,7 +47,17 @@ internal sealed record RunPair(string Module, ModuleRun? Current, ModuleRun New)
     public bool IsNewFailure => New.Failure is not null && Current?.HasSucceeded != false;
 
     /// <summary>True if both versions have quickly ended in the same way without a result.</summary>
-    public bool IsInconclusive => Current is { WasCalled: true, HasResult: false, IsSlow: false } && !New.HasResult && Current.HasSucceeded == New.HasSucceeded;
+    public bool IsInconclusive
+    {
+        get
+        {
+            if (Current is not { WasCalled: true, IsSlow: false }) return false;
+            var hasNoResult = !Current.HasResult && !New.HasResult;
+            return hasNoResult && Current.HasSucceeded == New.HasSucceeded;
+        }
+    }
+
+    public bool IsSlow => New.IsSlow || Current?.IsSlow == true;
 
     /// <summary>The rounds in which both versions have a result.</summary>
     public IEnumerable<(ResultProfile Current, ResultProfile New)> Results =>
@@ -64,10 +74,9 @@ internal sealed record RunPair(string Module, ModuleRun? Current, ModuleRun New)
             foreach (var (path, before) in current.Fields)
             {
                 // The loss of an object is reported once, and not for each of its fields.
-                if (before.Parent is { } parent && next.Fields.GetValueOrDefault(parent)?.Types.HasFlag(FieldTypes.Object) != true) continue;
-                var kind = next.Fields.TryGetValue(path, out var after) ? Compare(before, after)
-                    : next.Fields.Count < ResultProfile.FieldsMax ? Difference.Missing : null;
-                if (kind is not null) found.Add(new(Module, kind, path));
+                var hasLostParent = before.Parent is { } parent && !IsObject(next, parent);
+                if (hasLostParent) continue;
+                if (Compare(before, next, path) is { } kind) found.Add(new(Module, kind, path));
             }
         }
 
@@ -75,15 +84,36 @@ internal sealed record RunPair(string Module, ModuleRun? Current, ModuleRun New)
     }
 
     /// <summary>Returns false if a failure could have hidden the difference.</summary>
-    public bool CouldShow(Difference difference) => New.HasSucceeded && (difference.Kind == Difference.Failure || Current!.HasSucceeded);
+    public bool CouldShow(Difference difference)
+    {
+        if (!New.HasSucceeded) return false;
+        return difference.Kind == Difference.Failure || Current!.HasSucceeded;
+    }
+
+    private static bool IsObject(ResultProfile result, string path) => result.Fields.GetValueOrDefault(path)?.Types.HasFlag(FieldTypes.Object) == true;
+
+    private static string? Compare(ResultField before, ResultProfile next, string path)
+    {
+        if (next.Fields.TryGetValue(path, out var after)) return Compare(before, after);
+        // A full profile may have omitted the field.
+        return next.Fields.Count < ResultProfile.FieldsMax ? Difference.Missing : null;
+    }
 
     private static string? Compare(ResultField before, ResultField after)
     {
-        if (before.Types != 0 && after.Types != 0 && (before.Depth != after.Depth || (before.Types & after.Types) == 0)) return Difference.Type;
-        if (4 * after.Filled < before.Filled && after.Filled <= after.Blanks) return Difference.Blank;
-        if (before.Types != 0 && after.Types == 0) return Difference.Blank;
-        if (before.Magnitude == 0 || after.Magnitude == 0) return null;
-        return after.Magnitude >= Difference.Tenfold * before.Magnitude ? Difference.Larger
-            : before.Magnitude >= Difference.Tenfold * after.Magnitude ? Difference.Smaller : null;
+        var hadType = before.Types != FieldTypes.None;
+        var hasType = after.Types != FieldTypes.None;
+        var isOtherType = before.Depth != after.Depth || (before.Types & after.Types) == FieldTypes.None;
+        var isMostlyBlank = 4 * after.Filled < before.Filled && after.Filled <= after.Blanks;
+        return (hadType, hasType) switch
+        {
+            (true, true) when isOtherType => Difference.Type,
+            (true, false) => Difference.Blank,
+            _ when isMostlyBlank => Difference.Blank,
+            _ when before.Magnitude == 0 || after.Magnitude == 0 => null,
+            _ when after.Magnitude >= Difference.Tenfold * before.Magnitude => Difference.Larger,
+            _ when before.Magnitude >= Difference.Tenfold * after.Magnitude => Difference.Smaller,
+            _ => null,
+        };
     }
 }
