@@ -110,7 +110,7 @@ internal sealed class BatchHandlers : IBatchHandlers, IShardTimers
 
     /// <summary>
     /// Restores the calls that a takeover has read. Calls whose handler was removed end now, so that no later upload overtakes them. The
-    /// other calls start with <see cref="StartDue"/>.
+    /// other calls start with <see cref="TimePassed"/>.
     /// </summary>
     public void Restore(IEnumerable<EntityState> entities, long nowMs)
     {
@@ -137,7 +137,7 @@ internal sealed class BatchHandlers : IBatchHandlers, IShardTimers
 
     public void TakeChanged(List<EntityState> entities) => rows.TakeChanged(entities);
 
-    /// <summary>Lets the calls that the checkpoint has stored start with the next <see cref="StartDue"/>.</summary>
+    /// <summary>Lets the calls that the checkpoint has stored start with the next <see cref="TimePassed"/>.</summary>
     public void Committed() => rows.Committed();
 
     private long Add(HandlerCallState state, long nowMs)

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Engine.Batches;
 
 namespace Analytics.Actors.Engine.Shards.Waits;
 
