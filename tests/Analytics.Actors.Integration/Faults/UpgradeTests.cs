@@ -42,13 +42,6 @@ public class UpgradeTests(ITestOutputHelper output)
     [Trait(Suite.Trait, Suite.Faults)]
     public Task A_graceful_rolling_upgrade_counts_every_record_once(string release) => RollAsync(release, killsFirst: false);
 
-    // The failure detector of a release cannot be lengthened, so a stalled machine removes a node too.
-    [ReleaseFact]
-    [Trait(Suite.Trait, Suite.Performance)]
-    public async Task A_rolling_upgrade_removes_no_running_node() =>
-        (await RollAsync(Releases.Programs[^1], killsFirst: true))
-        .Where(line => line.Contains("MemberRemoved: ", StringComparison.Ordinal)).ShouldBeEmpty();
-
     /// <param name="isKilled">True to kill the release's nodes, false to stop them gracefully.</param>
     private async Task UpgradeAsync(string program, string kind, bool isKilled)
     {
@@ -106,11 +99,12 @@ public class UpgradeTests(ITestOutputHelper output)
     /// node takes the port of its predecessor.
     /// </summary>
     /// <param name="killsFirst">True to kill the first node.</param>
-    /// <returns>The log lines of all nodes.</returns>
-    private async Task<List<string>> RollAsync(string program, bool killsFirst, int nodeCount = 3)
+    private async Task RollAsync(string program, bool killsFirst, int nodeCount = 3)
     {
         var address = await SharedPostgreSql.CreateDatabaseAsync();
         await using var cluster = await Cluster.StartAsync((_, node) => $"store.url={address};Application Name={node}");
+        // A killed node needs no failure detector, because its successor has the same address.
+        cluster.ToleratesPauses = true;
         var pipeline = JsonNode.Parse(await File.ReadAllTextAsync(cluster.Pipeline))!;
         foreach (var (_, module) in pipeline["modules"]!.AsObject()) module!["history"] = "1d";
         await File.WriteAllTextAsync(cluster.Pipeline, pipeline.ToJsonString());
@@ -138,7 +132,7 @@ public class UpgradeTests(ITestOutputHelper output)
         await verdict.VerifyStoreAsync(cluster, store);
         output.WriteLine($"{verdict}");
         verdict.Wrong.ShouldBe("");
-        return [.. cluster.Nodes.SelectMany(node => node.AllLines)];
+        cluster.Nodes.SelectMany(node => node.AllLines).ShouldNotContain(line => line.Contains("MemberRemoved: ", StringComparison.Ordinal));
 
         async Task AwaitResultsAsync()
         {

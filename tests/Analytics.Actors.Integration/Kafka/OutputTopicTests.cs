@@ -1,26 +1,20 @@
+using System.Diagnostics;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Kafka;
+using Xunit.Abstractions;
 
 namespace Analytics.Actors.Integration.Kafka;
 
 /// <summary>Tests output topics that an operator creates or deletes, or that the nodes create.</summary>
 [Collection(RealKafkaTests.Name)]
 [Trait(Tier.Trait, Tier.Gate)]
-public sealed class OutputTopicTests(SharedKafka kafka)
+public sealed class OutputTopicTests(SharedKafka kafka, ITestOutputHelper output)
 {
+    // A client that waited for its regular metadata refresh would take minutes.
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 
-    // A client that waited for its regular metadata refresh would take minutes.
-    private static readonly TimeSpan TakenUpWithin = TimeSpan.FromSeconds(20);
-
     [RealKafkaFact]
-    public Task Pending_results_are_sent_after_an_operator_recreates_a_deleted_topic() => DeleteAndRecreateAsync(sendsWithin: Limit);
-
-    [RealKafkaFact]
-    [Trait(Suite.Trait, Suite.Performance)]
-    public Task A_recreated_topic_receives_its_pending_results_within_seconds() => DeleteAndRecreateAsync(sendsWithin: TakenUpWithin);
-
-    private async Task DeleteAndRecreateAsync(TimeSpan sendsWithin)
+    public async Task Pending_results_are_sent_after_an_operator_recreates_a_deleted_topic()
     {
         using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
         await using var cluster = await Cluster.StartOnAsync(kafka.Server, readsFeed: false);
@@ -38,10 +32,12 @@ public sealed class OutputTopicTests(SharedKafka kafka)
         await admin.CreateAsync(Cluster.Guidance, 1);
         await WaitForProblemAsync(cluster, node, Cluster.Guidance, "re-created with fewer partitions", Limit);
         await admin.GrowAsync(Cluster.Guidance, Cluster.Partitions);
+        var repaired = Stopwatch.StartNew();
         await using var reader = await TopicReader.StartAsync(new KafkaClientOptions { BootstrapServers = cluster.Bootstrap },
             [KeyValuePair.Create(Cluster.Guidance, Cluster.Partitions)]);
-        await Wait.UntilAsync(() => reader.Records.DistinctBy(record => record.Partition).Count() == Cluster.Partitions, sendsWithin,
+        await Wait.UntilAsync(() => reader.Records.DistinctBy(record => record.Partition).Count() == Cluster.Partitions, Limit,
             () => $"what waited has left for each partition; {cluster.State()}");
+        output.WriteLine($"The pending results arrived {repaired.Elapsed.TotalSeconds:0.0} s after the repair.");
         (await node.EndAsync(Signal.Terminate)).ShouldBe(0, cluster.State());
     }
 

@@ -18,16 +18,7 @@ public class OfflineAlertTests(ITestOutputHelper output)
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_silent_charger_is_reported_after_its_deadline_and_once_when_it_is_back(bool isPassivated) =>
-        (await DisconnectAndReconnectAsync(isPassivated)).ShouldBeGreaterThanOrEqualTo(TimeSpan.Zero);
-
-    [Fact]
-    [Trait(Suite.Trait, Suite.Performance)]
-    public async Task A_silent_charger_is_reported_within_a_minute() =>
-        (await DisconnectAndReconnectAsync(isPassivated: true)).ShouldBeLessThan(TimeSpan.FromMinutes(1));
-
-    // Returns the time from the offline deadline to its alert.
-    private async Task<TimeSpan> DisconnectAndReconnectAsync(bool isPassivated)
+    public async Task A_silent_charger_is_reported_within_a_minute_of_its_deadline_and_once_when_it_is_back(bool isPassivated)
     {
         using var folder = new TestFolder();
         var pipeline = ChargingPipeline.Read(Encoding.UTF8.GetBytes(Alerts.Pipeline), "pipeline.json").Configuration.ShouldNotBeNull();
@@ -60,7 +51,7 @@ public class OfflineAlertTests(ITestOutputHelper output)
         var applied = (await node.AppliedAsync())[Cluster.Feed];
         await Wait.UntilAsync(async () => (await node.AppliedAsync())[Cluster.Feed] >= applied + 2 * Chargers.Length, Alerts.Limit, Log);
         Alerts.Of(uploads).Select(alert => alert.Text).ShouldBe([down.Text, up.Text]);
-        return delay;
+        delay.ShouldBeInRange(TimeSpan.Zero, TimeSpan.FromMinutes(1));
 
         string Log() => string.Join('\n', node.Log.Lines);
 
