@@ -11,7 +11,6 @@ internal sealed class CountingStore(ICheckpointStore store, CountingStore.Counts
     internal sealed class Counts
     {
         /// <summary>Called when a takeover begins.</summary>
-        public Action? TakeOverStarted { get; init; }
 
         /// <summary>Reads by suffix wait for this task.</summary>
         public Task SuffixGate { get; set; } = Task.CompletedTask;
@@ -30,7 +29,6 @@ internal sealed class CountingStore(ICheckpointStore store, CountingStore.Counts
 
     public async ValueTask<RecoveredShard> TakeOverAsync(ShardId shard, string owner, CancellationToken cancellation)
     {
-        counts.TakeOverStarted?.Invoke();
         var recovered = await store.TakeOverAsync(shard, owner, cancellation);
         counts.TakenOver += recovered.Entities.Count(entity => entity.Kind is EntityKind.Station or EntityKind.Window);
         return recovered;

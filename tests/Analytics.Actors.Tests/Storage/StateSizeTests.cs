@@ -53,17 +53,14 @@ public sealed class StateSizeTests(PostgreSqlServer server)
     }
 
     /// <summary>The measured cost. Rows and bytes cover all checkpoints that one record and its changes cause.</summary>
-    internal sealed record Cost(int TakenOver, int Loaded, int Searched, double Rows, double Bytes, double LogBytes);
+    private sealed record Cost(int TakenOver, int Loaded, int Searched, double Rows, double Bytes, double LogBytes);
 
-    /// <param name="takeOverStarted">Called when a takeover begins.</param>
-    /// <param name="recordApplied">Called when the first record after a takeover has been applied.</param>
-    internal static async Task<Cost> MeasureAsync(
-        PostgreSqlServer server, bool isPostgreSql, int stations, int changed, Action? takeOverStarted = null, Action? recordApplied = null)
+    private static async Task<Cost> MeasureAsync(PostgreSqlServer server, bool isPostgreSql, int stations, int changed)
     {
         using var file = new DatabaseFile();
         var connect = isPostgreSql ? server.NewDatabase() : null;
         ICheckpointStore Open() => connect is not null ? connect() : new SqliteCheckpointStore(file.Path);
-        var counts = new CountingStore.Counts { TakeOverStarted = takeOverStarted };
+        var counts = new CountingStore.Counts();
         var node = new CoreNode(Pipeline, new CoreNodeOptions { OpenStore = () => new CountingStore(Open(), counts), CheckpointIntervalMs = 1_000 });
         node.Produce(Grids, Grid(Id(0)));
         node.Advance(2_000);
@@ -73,13 +70,12 @@ public sealed class StateSizeTests(PostgreSqlServer server)
         counts.TakenOver = 0;
         for (var takeover = 0; takeover < Takeovers; takeover++)
         {
-            // Write the record before the new owner starts, so that only the takeover is timed.
+            // Write the record before the new owner starts, so that the takeover finds it.
             node.Crash();
             node.Write(Meters, Values(1, [50 + takeover]));
             counts.Loaded = counts.Searched = 0;
             node.Start();
             while (node.Core.AppliedByTopic().GetValueOrDefault(Meters) == 0) node.Step().ShouldBeTrue();
-            recordApplied?.Invoke();
         }
 
         var loaded = counts.Loaded;

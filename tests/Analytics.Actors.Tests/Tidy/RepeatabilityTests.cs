@@ -39,7 +39,7 @@ public partial class RepeatabilityTests
         .ShouldBeEmpty("use UtcNow and write the offset, or convert the time to the pipeline's time zone first");
 
     [Fact]
-    public void Actor_systems_use_the_scheduler_of_nodes() => Find(UnitTests, CreatesActorSystem(), "TestActorSystem.cs", "ClusterSchedulerPerformanceTests.cs")
+    public void Actor_systems_use_the_scheduler_of_nodes() => Find(UnitTests, CreatesActorSystem(), "TestActorSystem.cs")
         .ShouldBeEmpty("use TestActorSystem.Create, because Akka's default scheduler can block the whole thread pool when it starts");
 
     // librdkafka closes the broker's listener and binds the port again. A child process holds a copy of the listener between fork and exec. If another

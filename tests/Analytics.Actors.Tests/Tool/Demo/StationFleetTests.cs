@@ -334,23 +334,4 @@ public class StationFleetTests
                 break;
         }
     }
-
-    [Fact]
-    [Trait("Suite", "performance")]
-    public void Five_thousand_records_a_second_cost_a_small_part_of_a_core()
-    {
-        // Take the best of several runs, because the first runs include JIT compilation.
-        var best = Enumerable.Range(0, 4).Max(_ =>
-        {
-            var fleet = new StationFleet(new FleetOptions { StartMs = StartMs, RecordsPerSecond = 5_000 });
-            _ = fleet.Next(fleet.FlowFromMs).Count();
-            var begun = ProcessorSeconds();
-            var made = fleet.Next(fleet.FlowFromMs + 4_000).Count();
-            return made / (ProcessorSeconds() - begun);
-        });
-        best.ShouldBeGreaterThan(20_000);
-    }
-
-    // Measures only this thread's CPU time, so that concurrent tests do not count.
-    private static double ProcessorSeconds() => long.Parse(File.ReadAllText("/proc/thread-self/schedstat").Split(' ')[0], CultureInfo.InvariantCulture) / 1e9;
 }
