@@ -26,8 +26,8 @@ public class ClusterMergeTests
             """[{"module":"a","installed":false,"topics":["T"],"calls":{"result":2}}]"""));
         JsonNode.DeepEquals(modules, JsonNode.Parse(
             """
-            [{"module":"a","installed":false,"topics":["T"],"calls":{"result":3},"current":{"calls":{"result":3},"call_seconds":0},"nodes":["n0","n1"]},
-             {"module":"b","installed":true,"calls":{"result":0},"current":{"calls":{"result":0},"call_seconds":0},"nodes":["n0"]}]
+            [{"module":"a","installed":false,"topics":["T"],"calls":{"result":3},"nodes":["n0","n1"]},
+             {"module":"b","installed":true,"calls":{"result":0},"nodes":["n0"]}]
             """)).ShouldBeTrue(modules.ToJsonString());
     }
 
