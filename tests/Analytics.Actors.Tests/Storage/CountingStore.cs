@@ -10,8 +10,6 @@ internal sealed class CountingStore(ICheckpointStore store, CountingStore.Counts
     /// <summary>The counters. They outlive the store, because a restarted node opens a new store.</summary>
     internal sealed class Counts
     {
-        /// <summary>Called when a takeover begins.</summary>
-
         /// <summary>Reads by suffix wait for this task.</summary>
         public Task SuffixGate { get; set; } = Task.CompletedTask;
 
