@@ -15,7 +15,7 @@ Usage: test.sh [--quick | --ci | --suite NAME | --full] [--no-install]
   --quick       Run only the short unit tests that need no node, broker or database server. Install nothing.
   --ci          Run the gate: also analyzers, linters, a real Kafka, crash points and the rolling upgrade.
   --suite NAME  Run one suite of the tests that are not in the gate.
-  --full        Run the gate and all suites except "performance".
+  --full        Run the gate and all suites.
   --no-install  Install no system package, and skip the tests that need a missing one.
 
 The script names the missing Debian packages before it installs them with apt-get. In a terminal, it asks first.
@@ -27,7 +27,8 @@ Suites:
   manual        The tutorials, with the installed wheel
   packaging     NuGet packages, the wheel, the installation from a Git URL, and systemd
   benchmarks    A small run of each benchmark
-  performance   Tests that assert a time or a rate, one at a time. Use an idle machine. Also: --performance.
+  timing        The leak check, and tests with relative or generous time limits, one at a time
+  performance   Times and sizes beside those of the last release. Use an idle machine. Also: --performance.
 END
 }
 options=()
@@ -35,13 +36,13 @@ for option; do
   if [ "$option" = --no-install ]; then ANALYTICS_TEST_INSTALL=no; else options+=("$option"); fi
 done
 set -- "${options[@]}"
-suites=(scenarios faults properties manual packaging benchmarks)
+suites=(scenarios faults properties manual packaging benchmarks timing performance)
 case $* in
   "") parts=(default) ;;
   --quick) parts=(quick) ;;
   --ci) parts=(gate) ;;
   --full) parts=(gate "${suites[@]}") ;;
-  --performance | "--suite performance") parts=(performance) ;;
+  --performance) parts=(performance) ;;
   *)
     printf -- '--suite %s\n' "${suites[@]}" | grep -qxF -- "$*" || help_or_refuse "$@"
     arguments=$*
@@ -68,8 +69,8 @@ install_for "${parts[@]}"
 case ${parts[*]} in
   quick) not_run='component tests, integration tests and the simulator (./test.sh), the gate (--ci), and the suites (--suite NAME)' ;;
   default) not_run='the rest of the gate (./test.sh --ci), and the suites (--suite NAME)' ;;
-  gate) not_run="the suites ${suites[*]} performance (./test.sh --suite NAME)" ;;
-  gate\ *) not_run='the suite performance (./test.sh --suite performance)' ;;
+  gate) not_run="the suites ${suites[*]} (./test.sh --suite NAME)" ;;
+  gate\ *) not_run= ;;
   *) not_run='the gate (./test.sh --ci), and the other suites (--suite NAME)' ;;
 esac
 for part in "${parts[@]}"; do

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds released versions from the git history, for the upgrade tests.
+# Builds released versions from the git history, for the upgrade tests and the benchmarks.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 # shellcheck source=tests/runner/common.sh
@@ -10,13 +10,14 @@ usage() {
   cat <<'END'
 Build the last release into .run/releases, and print the value for ANALYTICS_TEST_RELEASE. An existing build is reused.
 
-Usage: build-release.sh [--all]
+Usage: build-release.sh [--all | --published]
 
-  --all   Build every release. The first release needs the Debian package librdkafka1, which this option offers to install.
+  --all         Build every release. The first release needs the Debian package librdkafka1, which this option offers to install.
+  --published   Build the self-contained program and the workshop instead, and print the value for ANALYTICS_TEST_PUBLISHED_RELEASE.
 END
 }
 case $* in
-  "") releases=("${releases[-1]}") ;;
+  "" | --published) releases=("${releases[-1]}") ;;
   --all) ;;
   *) help_or_refuse "$@" ;;
 esac
@@ -33,22 +34,46 @@ flock 9
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-build() { # build COMMIT FOLDER: the folder appears only when it is complete
-  local source=$work/$1 project
+# A build server would keep the lock's file descriptor, and would not inherit the priority of this process.
+# A vulnerability that was published after the release must not fail its build.
+export MSBUILDDISABLENODEREUSE=1 UseSharedCompilation=false RunAnalyzers=false NuGetAudit=false
+
+check_out() { # check_out COMMIT FOLDER
   git -C "$root" cat-file -e "$1^{commit}" 2>/dev/null \
     || fail_missing "the commit $1. Run the tests in a git clone with the whole history (git fetch --unshallow)."
   # Early releases take their version from the git history.
-  git clone --quiet --shared --no-checkout "$root" "$source"
-  git -C "$source" checkout --quiet --detach "$1"
+  git clone --quiet --shared --no-checkout "$root" "$2"
+  git -C "$2" checkout --quiet --detach "$1"
+}
+
+publish() { # publish COMMIT FOLDER: the folder appears only when it is complete
+  local source=$work/$1
+  check_out "$1" "$source"
+  (cd "$source" && dotnet_build src/Analytics.Actors.Workshop && deploy/scripts/build.sh) >&2
+  rm -rf "$2.partial"
+  mkdir "$2.partial"
+  cp -r "$source/.run/build" "$2.partial/build"
+  copy_workshop "$source" "$2.partial/workshop"
+  mv "$2.partial" "$2"
+}
+
+build() { # build COMMIT FOLDER: the folder appears only when it is complete
+  local source=$work/$1 project
+  check_out "$1" "$source"
   project=$source/src/Analytics.Actors.Tool
   [ -d "$project" ] || project=$source/src/Analytics.Actors.Node
-  # A build server would keep the lock's file descriptor, and would not inherit the priority of this process.
-  # A vulnerability that was published after the release must not fail its build.
-  (cd "$source" && dotnet_build "$project" --disable-build-servers -p:RunAnalyzers=false -p:NuGetAudit=false) >&2
+  (cd "$source" && dotnet_build "$project") >&2
   rm -rf "$2.partial"
   cp -r "$project/bin/Release/net10.0" "$2.partial"
   mv "$2.partial" "$2"
 }
+
+if [ "${1-}" = --published ]; then
+  folder=$root/.run/releases/${releases[0]}-published
+  [ -d "$folder" ] || publish "${releases[0]}" "$folder"
+  echo "$folder"
+  exit
+fi
 
 programs=()
 for release in "${releases[@]}"; do

@@ -22,7 +22,8 @@ jobs:
         part: >-
           ${{ fromJSON((github.event_name == 'schedule' || github.event_name == 'workflow_dispatch')
           && '["--ci", "--suite scenarios", "--suite faults", "--suite properties",
-          "--suite manual", "--suite packaging", "--suite benchmarks"]'
+          "--suite manual", "--suite packaging", "--suite benchmarks",
+          "--suite timing", "--suite performance"]'
           || '["--ci"]') }}
     # The scripts install Debian packages. The tests of systemd, full disks and network partitions need root and namespaces.
     container:

@@ -58,7 +58,7 @@ public class BlockedModuleTests(ITestOutputHelper log)
     }
 
     [Fact]
-    [Trait(Suite.Trait, Suite.Performance)]
+    [Trait(Suite.Trait, Suite.Timing)]
     public async Task Blocked_calls_do_not_raise_the_latency_of_other_stations()
     {
         await using var run = await BlockedRun.StartAsync();

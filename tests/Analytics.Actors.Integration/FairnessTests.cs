@@ -67,7 +67,7 @@ public class FairnessTests(ITestOutputHelper log)
 
     /// <param name="calls">Whether every record of the backlog also triggers a module.</param>
     [Theory]
-    [Trait(Suite.Trait, Suite.Performance)]
+    [Trait(Suite.Trait, Suite.Timing)]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Fresh_records_are_applied_in_time_despite_a_backlog_of_a_million_records(bool calls)

@@ -31,7 +31,7 @@ public class HangingModuleTests(ITestOutputHelper log)
     }
 
     [Theory]
-    [Trait(Suite.Trait, Suite.Performance)]
+    [Trait(Suite.Trait, Suite.Timing)]
     [InlineData(BusyLoop)]
     [InlineData(Sleep)]
     public async Task A_hanging_module_does_not_raise_the_latency_of_other_modules(string hang)

@@ -10,7 +10,9 @@ packages_of() { # packages_of PART: prints the Debian packages that a tier or su
       echo "${deployment_packages[@]}" "${lint_packages[@]}" "${website_packages[@]}"
       ;;
     faults) echo "${kafka[@]}" iproute2 postgresql ;;
-    scenarios | properties | performance) echo "${component[@]}" "${kafka[@]}" ;;
+    performance) echo "${component[@]}" ;;
+    timing) echo "${kafka[@]}" postgresql ;;
+    scenarios | properties) echo "${component[@]}" "${kafka[@]}" ;;
     benchmarks) echo "${kafka[@]}" postgresql python3-numpy ;;
     # The tests of the manual use Debian's interpreter, whichever Python is first on the PATH.
     manual) echo python3-sklearn python3-venv ;;

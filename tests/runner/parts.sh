@@ -2,7 +2,8 @@
 # shellcheck disable=SC2154
 
 # A test with the trait "Suite" is in that suite. Every other test is in the gate, and its trait "Tier" may keep it out of the shorter tiers.
-gate_filter=$(printf 'Suite!=%s&' "${suites[@]}")'Suite!=performance'
+gate_filter=$(printf 'Suite!=%s&' "${suites[@]}")
+gate_filter=${gate_filter%&}
 
 # Each garbage collection stops all tests that share the process, so they get a large gen0 budget. The runtime reads it only from the environment.
 unit_tests() { DOTNET_GCgen0size=${DOTNET_GCgen0size-0x8000000} run_tests "$part unit" Analytics.Actors.Tests "$@"; }
@@ -19,15 +20,7 @@ build_with_analyzers() { step build "build with analyzers" dotnet_build Analytic
 # Tests that start the program as a process then use the self-contained build that users install.
 publish() { step publish "self-contained build" deploy/scripts/build.sh && export ANALYTICS_TEST_PROGRAM=$root/.run/build/analytics; }
 
-# Benchmarks start dozens of nodes. A copy of the workshop gets the libraries that the self-contained build has compiled ahead of time.
-precompile_workshop() {
-  local library
-  cp -rT src/Analytics.Actors.Workshop/bin/Release/net10.0 "$work/workshop" || return
-  for library in "$work"/workshop/*.dll; do
-    [ ! -f ".run/build/${library##*/}" ] || cp ".run/build/${library##*/}" "$library" || return
-  done
-  export ANALYTICS_TEST_WORKSHOP=$work/workshop/Analytics.Actors.Workshop.dll
-}
+precompile_workshop() { copy_workshop . "$work/workshop" && export ANALYTICS_TEST_WORKSHOP=$work/workshop/Analytics.Actors.Workshop.dll; }
 
 last_release() { printenv ANALYTICS_TEST_RELEASE | grep . || tests/build-release.sh; }
 build_release() { step release "build of the last release" last_release; }
@@ -160,13 +153,30 @@ run_benchmarks() {
   return 0
 }
 
-run_performance() {
+# Measures with the runtime settings that users have. With an empty threshold, each program uses its own.
+with_default_runtime() { DOTNET_TC_CallCountThreshold='' DOTNET_EnableWriteXorExecute=1 DOTNET_GCgen0size=0 "$@"; }
+one_at_a_time=xUnit.ParallelizeTestCollections=false
+
+run_timing() {
   install_kafka --current
+  build && publish || return
+  with_default_runtime unit_tests Suite=timing "$one_at_a_time"
+  with_default_runtime integration_tests Suite=timing "$one_at_a_time"
+  return 0
+}
+
+publish_release() { step published-release "self-contained build of the last release" tests/build-release.sh --published; }
+print_figures() {
+  printf '%-62s%12s%12s%7s  %s\n' figure 'last release' 'this version' ratio goal
+  sort "$ANALYTICS_TEST_FIGURES"
+}
+run_performance() {
   build || return
-  build_programs
-  # Measure with the runtime settings that users have. With an empty threshold, each program uses its own.
-  export DOTNET_TC_CallCountThreshold='' DOTNET_EnableWriteXorExecute=1 DOTNET_GCgen0size=0
-  unit_tests Suite=performance xUnit.ParallelizeTestCollections=false
-  integration_tests Suite=performance xUnit.ParallelizeTestCollections=false
+  side_by_side publish_release publish
+  passed publish && passed published-release && precompile_workshop || return
+  local -x ANALYTICS_TEST_FIGURES=$work/figures ANALYTICS_TEST_PUBLISHED_RELEASE
+  ANALYTICS_TEST_PUBLISHED_RELEASE=$(tail -n 1 "$results/published-release.log")
+  with_default_runtime integration_tests Suite=performance "$one_at_a_time"
+  step figures "figures beside the last release" print_figures
   return 0
 }

@@ -146,7 +146,8 @@ def main(results: Path, total_seconds: int, not_run: str) -> int:
     print_section("Steps (some run side by side)", [f"{duration(seconds)} {title}" for seconds, title in steps])
     for reason, names in summary.skipped_by_reason.items():
         print_section(f"Skipped ({reason})", sorted(names))
-    print(f"Not part of this run: {not_run}")
+    if not_run:
+        print(f"Not part of this run: {not_run}")
     if os.environ.get("GITHUB_ACTIONS"):
         for name, _ in summary.flaky:
             print(f"::warning title=Flaky test::{name}")

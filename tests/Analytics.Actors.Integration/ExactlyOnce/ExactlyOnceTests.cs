@@ -189,7 +189,7 @@ public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer dat
     }
 
     [RealKafkaFact]
-    [Trait(Suite.Trait, Suite.Performance)]
+    [Trait(Suite.Trait, Suite.Timing)]
     public async Task Outputs_resume_after_a_kill_at_most_two_seconds_later_than_by_default()
     {
         Dictionary<string, List<double>> seconds = new() { [On] = [], [Off] = [] };

@@ -7,16 +7,19 @@ internal static class DemoReports
 {
     /// <summary>
     /// This module has a result only for a call that sees a finished order, and its window keeps two seconds of orders. How many stations get a
-    /// result therefore depends on the node's lag, and only <see cref="DemoLatencyTests"/> asserts that share.
+    /// result therefore depends on the node's lag, and only a benchmark reports that share.
     /// </summary>
     public const string KeepsOnlyRecentOrders = "customer_mining";
 
     private static readonly TimeSpan EndLimit = TimeSpan.FromSeconds(300);
 
-    public static async Task<JsonElement> RunAsync(TestFolder folder, int exitCode, params string[] arguments)
+    public static Task<JsonElement> RunAsync(TestFolder folder, int exitCode, params string[] arguments) =>
+        RunAsync(arguments.Contains("--data") ? AnalyticsProcess.Workshop : null, folder, exitCode, arguments);
+
+    /// <param name="program">Null for the tested program.</param>
+    public static async Task<JsonElement> RunAsync(string? program, TestFolder folder, int exitCode, params string[] arguments)
     {
         var file = folder.File("report.json");
-        var program = arguments.Contains("--data") ? AnalyticsProcess.Workshop : null;
         using var demo = AnalyticsProcess.Start(folder.Path, [], ["demo", "--report", file, .. arguments], program: program);
         (await demo.ExitAsync(EndLimit)).ShouldBe(exitCode, demo.State());
         return Read(file);

@@ -34,7 +34,7 @@ public class BackpressureTests(BrokerFixture fixture) : IClassFixture<BrokerFixt
 
     // On a slow machine, turns expire before their responses arrive, and further partitions are fetched.
     [Fact]
-    [Trait("Suite", "performance")]
+    [Trait("Suite", "timing")]
     public async Task A_thousand_blocked_partitions_stay_within_twice_the_limit() =>
         (await ReadPastBlockedPartitionsAsync()).ShouldBeLessThan(2 * LimitKilobytes * 1024L);
 

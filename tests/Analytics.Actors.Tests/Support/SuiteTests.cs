@@ -17,7 +17,7 @@ public partial class SuiteTests
         // The gate divides the unit tests between two processes.
         foreach (var step in isIntegration ? [function] : new[] { "parallel_tests", "isolated_tests" })
             parts.ShouldContain($"{step} \"$gate_filter\"\n");
-        var suites = SuitesOfFull().Append("performance").Where(suite => Regex.IsMatch(parts, $@"{function} Suite={suite}\b")).ToList();
+        var suites = SuitesOfFull().Where(suite => Regex.IsMatch(parts, $@"{function} Suite={suite}\b")).ToList();
 
         var tests = TestTraits().ToList();
 

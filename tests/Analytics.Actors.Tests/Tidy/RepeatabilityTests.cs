@@ -13,9 +13,9 @@ public partial class RepeatabilityTests
 
     // ClusterSchedulerTests reads the tick count to check the alignment of intervals, which holds at any speed.
     [Fact]
-    public void Only_performance_tests_measure_time() => Find(UnitTests, MeasuresTime(), "ClusterSchedulerTests.cs")
-        .Where(finding => !File.ReadLines(Path.Combine(Repository.Root, finding.File)).Contains("""[Trait("Suite", "performance")]"""))
-        .ShouldBeEmpty("assert events or counts, or move the test to a class with the trait Suite=performance");
+    public void Only_timing_tests_measure_time() => Find(UnitTests, MeasuresTime(), "ClusterSchedulerTests.cs")
+        .Where(finding => !File.ReadLines(Path.Combine(Repository.Root, finding.File)).Contains("""[Trait("Suite", "timing")]"""))
+        .ShouldBeEmpty("assert events or counts, or move the test to a class with the trait Suite=timing");
 
     // Akka constructs its scheduler, ClusterScheduler, without access to the node's objects, and Akka's deadlines use the system clock.
     // TimerAlignment reads the tick count only for TimeProvider.System.

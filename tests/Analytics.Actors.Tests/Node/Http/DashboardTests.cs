@@ -243,21 +243,15 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
 
     [BrowserFact]
     [Trait("Suite", "scenarios")]
-    public Task Many_stations_are_listed_page_by_page_and_found() => BrowseStationsAsync(browser, 5_000, _ => Task.CompletedTask);
-
-    /// <param name="stations">A multiple of 5,000.</param>
-    /// <param name="inspect">Called for each page after its content has been checked.</param>
-    internal static async Task BrowseStationsAsync(Browser browser, int stations, Func<BrowserPage, Task> inspect)
+    public async Task Many_stations_are_listed_page_by_page_and_found()
     {
+        const int Stations = 5_000;
         await using var own = await OwnNode.StartAsync(new TestModule("m", (_, _) => ModuleResult.Nothing));
-        for (var first = 0; first < stations; first += 5_000)
-        {
-            await own.Platform.SendAsync("METERS",
-                JsonSerializer.Serialize(Enumerable.Range(first, 5_000).Select(number => new { stationId = $"S{number:D6}", value = number })));
-        }
+        await own.Platform.SendAsync(
+            "METERS", JsonSerializer.Serialize(Enumerable.Range(0, Stations).Select(number => new { stationId = $"S{number:D6}", value = number })));
 
-        await own.Node.WaitAppliedAsync("METERS", stations);
-        var (total, last) = (stations.ToString("N0", CultureInfo.InvariantCulture), $"S{stations - 1:D6}");
+        await own.Node.WaitAppliedAsync("METERS", Stations);
+        var (total, last) = (Stations.ToString("N0", CultureInfo.InvariantCulture), $"S{Stations - 1:D6}");
         await using var shown = await browser.OpenAsync(own.Node.Server.Address!, "stations");
         await shown.WaitForTextAsync($"{total} in total");
         await shown.Page.EvaluateExpressionAsync("[...document.querySelectorAll('main a')].find(link => link.textContent === 'Next page').click()");
@@ -266,11 +260,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
         await found.WaitForTextAsync(last);
         await using var overview = await browser.OpenAsync(own.Node.Server.Address!, "");
         await overview.WaitForTextAsync(total);
-        foreach (var page in new[] { shown, found, overview })
-        {
-            page.Errors.ShouldBeEmpty();
-            await inspect(page);
-        }
+        foreach (var page in new[] { shown, found, overview }) page.Errors.ShouldBeEmpty();
     }
 
     /// <summary>A node with one topic and one module, and a producer for that topic.</summary>

@@ -1,4 +1,3 @@
-using Analytics.Actors.Tests.Node.Http;
 using Analytics.Actors.Tests.Tool.Cli;
 using Analytics.Actors.Tests.Tool.RecordFiles.Logs;
 using PuppeteerSharp.Media;

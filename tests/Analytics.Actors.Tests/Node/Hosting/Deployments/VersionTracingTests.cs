@@ -1,5 +1,4 @@
 using Analytics.Actors.Tests.Node.Hosting.Rehearsals;
-using Analytics.Actors.Tests.Node.Http;
 using Analytics.Actors.Tests.Tool.Cli;
 
 namespace Analytics.Actors.Tests.Node.Hosting.Deployments;

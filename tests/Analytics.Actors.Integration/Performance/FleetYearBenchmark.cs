@@ -2,57 +2,37 @@ using System.Diagnostics;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Shards;
+using Analytics.Actors.Integration.Support;
+using Analytics.Actors.Tests;
 using Google.Protobuf;
 using Xunit.Abstractions;
+using static Analytics.Actors.Integration.Performance.StoredFleet;
 
-namespace Analytics.Actors.Tests.Node.Http.Fleet;
+namespace Analytics.Actors.Integration.Performance;
 
 /// <summary>Measures the fleet page's request for 12 months of 10,000 chargers with two connectors, each with two outages a week.</summary>
-[Trait("Suite", "performance")]
+[Trait(Suite.Trait, Suite.Performance)]
 public sealed class FleetYearBenchmark(ITestOutputHelper output)
 {
-    private const int Chargers = 10_000, Days = 400;
-    private const long HourMs = 3_600_000, DayMs = 24 * HourMs;
-
     [Fact]
-    public async Task The_fleet_page_responds_within_two_seconds()
+    public Task The_first_request() => Comparison.RunAsync(output, async build =>
     {
-        var chargers = string.Concat(Enumerable.Range(0, Chargers).Select(number => $",[{number + 2},\"CP{number}\",\"S{number / 10}\"]"));
-        await using var cluster = new ChargerCluster(fleet: $$"""
+        var chargers = string.Concat(Enumerable.Range(0, Chargers).Select(number => $",[{number + 2},\"{IdOf(number)}\",\"S{number / 10}\"]"));
+        var tables = $$"""
             { "chargersRows": [[1,"charger","site"]{{chargers}}],
               "excludedRows": [[1,"from","until"],[2,"{{DateTime.UtcNow.AddDays(-50):yyyy-MM-dd}}","{{DateTime.UtcNow.AddDays(-48):yyyy-MM-dd}}"]] }
-            """);
-        await StoreFleetAsync(cluster);
-        var node = await cluster.StartAsync();
+            """;
+        var random = TestSeed.Random(1);
+        using var node = await StartAsync(build, isPostgreSql: false, tables, (charger, nowMs) => RowsOf(charger, nowMs, random));
 
         var watch = Stopwatch.StartNew();
-        var fleet = (await node.ReadAsync("/api/v1/fleet?period=12m"))["fleet"]!;
-        output.WriteLine($"First request: {watch.Elapsed.TotalSeconds:0.00} s");
+        var fleet = (await node.GetAsync("/api/v1/fleet?period=12m")).GetProperty("fleet");
+        watch.Stop();
 
-        watch.Elapsed.ShouldBeLessThan(TimeSpan.FromSeconds(2));
-        ((int)fleet["station_count"]!).ShouldBe(Chargers);
-        ((double)fleet["adjusted_uptime"]!).ShouldBeGreaterThan((double)fleet["uptime"]!);
-    }
-
-    private static async Task StoreFleetAsync(ChargerCluster cluster)
-    {
-        var options = cluster.Options();
-        var nowMs = cluster.MsAgo(0);
-        var random = TestSeed.Random(1);
-        await using var store = options.Store.Connect();
-        await store.OpenAsync(options.Group, options.Shards, default);
-        foreach (var shard in Enumerable.Range(0, Chargers).Select(number => $"CP{number}").GroupBy(options.ShardOf))
-        {
-            var checkpoint = new ShardCheckpoint
-            {
-                Shard = shard.Key, Epoch = (await store.TakeOverAsync(shard.Key, "earlier", default)).Epoch, Number = 1, Release = true,
-                ShardState = new ShardState { Stations = shard.Count(), InternalTopicsRead = true }.ToByteArray(),
-                Entities = [.. shard.SelectMany(charger => RowsOf(charger, nowMs, random))],
-                Positions = [], DedupOffsets = [], OutboxAdded = [], OutboxRemoved = [],
-            };
-            await store.CommitAsync([checkpoint], default);
-        }
-    }
+        fleet.GetProperty("station_count").GetInt32().ShouldBe(Chargers);
+        fleet.GetProperty("adjusted_uptime").GetDouble().ShouldBeGreaterThan(fleet.GetProperty("uptime").GetDouble());
+        return [new Figure("fleet page: first request for 12 months, ms", watch.Elapsed.TotalMilliseconds, "< 2,000")];
+    });
 
     private static IEnumerable<EntityState> RowsOf(string charger, long nowMs, Random random)
     {

@@ -1,6 +1,6 @@
 using PuppeteerSharp;
 
-namespace Analytics.Actors.Tests.Node.Http;
+namespace Analytics.Actors.Tests;
 
 /// <summary>A theory that needs a real browser (the Debian package chromium). It is skipped if the browser is not installed.</summary>
 [AttributeUsage(AttributeTargets.Method)]

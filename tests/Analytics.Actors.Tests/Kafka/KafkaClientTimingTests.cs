@@ -5,9 +5,9 @@ using Analytics.Actors.Tests.Workshop.Bench;
 namespace Analytics.Actors.Tests.Kafka;
 
 /// <summary>Time limits for the Kafka clients and the embedded broker.</summary>
-[Trait("Suite", "performance")]
+[Trait("Suite", "timing")]
 [Collection(IsolatedTests.Name)]
-public sealed class KafkaClientPerformanceTests(BrokerFixture fixture) : IClassFixture<BrokerFixture>
+public sealed class KafkaClientTimingTests(BrokerFixture fixture) : IClassFixture<BrokerFixture>
 {
     [Fact]
     public void Brokers_with_many_topics_start_quickly()

@@ -4,9 +4,9 @@ using Analytics.Actors.Tests.Workshop.Bench;
 namespace Analytics.Actors.Tests.Core.Records;
 
 /// <summary>Time limits for splitting malformed records.</summary>
-[Trait("Suite", "performance")]
+[Trait("Suite", "timing")]
 [Collection(IsolatedTests.Name)]
-public sealed class RecordSplitterPerformanceTests
+public sealed class RecordSplitterTimingTests
 {
     [Theory]
     [MemberData(nameof(LenientRecordTests.MalformedFragments), MemberType = typeof(LenientRecordTests))]

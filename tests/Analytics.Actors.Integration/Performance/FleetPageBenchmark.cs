@@ -1,39 +1,30 @@
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Shards;
-using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Tests.Storage;
-using Analytics.Actors.Tests.Workshop.Bench;
+using Analytics.Actors.Integration.Support;
+using Analytics.Actors.Tests;
 using Google.Protobuf;
 using Xunit.Abstractions;
+using static Analytics.Actors.Integration.Performance.StoredFleet;
 
-namespace Analytics.Actors.Tests.Node.Http.Fleet;
+namespace Analytics.Actors.Integration.Performance;
 
 /// <summary>
-/// The time limit for the fleet's page with 10,000 passivated chargers. Each has two guns with a history of 400 days, eight sessions per day and an
+/// Measures the fleet's page with 10,000 passivated chargers. Each has two guns with a history of 400 days, eight sessions per day and an
 /// outage every ten days, and a large row of another topic.
 /// </summary>
-[Trait("Suite", "performance")]
-[Collection(IsolatedTests.Name)]
-public sealed class FleetPerformanceTests(Browser browser, ITestOutputHelper output) : IClassFixture<Browser>
+[Trait(Suite.Trait, Suite.Performance)]
+public sealed class FleetPageBenchmark(Browser browser, ITestOutputHelper output) : IClassFixture<Browser>
 {
-    private const int Chargers = 10_000, Days = 400, Shards = 16;
-    private const long HourMs = 3_600_000, DayMs = 24 * HourMs;
-
     [BrowserTheory]
     [InlineData("SQLite")]
     [InlineData("PostgreSQL")]
-    public async Task The_first_visit_of_the_page_takes_less_than_a_second(string database)
+    public Task The_first_visit(string database) => Comparison.RunAsync(output, async build =>
     {
-        using var server = database == "PostgreSQL" ? new PostgreSqlServer() : null;
-        await using var cluster = new ChargerCluster();
-        var options = cluster.Options() with { Shards = Shards };
-        if (server is not null) options = options with { Store = new StoreOptions { Url = server.NewSchema() } };
-        await FillAsync(options, cluster.MsAgo(0));
-        var node = await cluster.StartAsync(options);
+        var random = TestSeed.Random(1);
+        using var node = await StartAsync(build, isPostgreSql: database == "PostgreSQL", fleet: null, (charger, nowMs) => RowsOf(charger, nowMs, random));
 
-        await using var shown = await browser.OpenAsync(node.Server.Address!, "modules");
-        var cpuBefore = Environment.CpuUsage.TotalTime;
+        await using var shown = await browser.OpenAsync(node.Address, "modules");
         var tookMs = await shown.Page.EvaluateFunctionAsync<double>("""
             () => new Promise(resolve => {
               const start = performance.now();
@@ -42,30 +33,9 @@ public sealed class FleetPerformanceTests(Browser browser, ITestOutputHelper out
               location.hash = "#/stations";
             })
             """);
-        output.WriteLine($"{database}: {tookMs:0} ms, with {(Environment.CpuUsage.TotalTime - cpuBefore).TotalMilliseconds:0} ms of CPU time in the node");
         (await shown.TextAsync()).ShouldContain("20,000 connectors at 10,000 stations");
-        (await FleetTests.InMemoryAsync(node)).ShouldBe(0);
-        tookMs.ShouldBeLessThan(1_000);
-    }
-
-    private static async Task FillAsync(NodeOptions options, long nowMs)
-    {
-        var random = new Random(1);
-        await using var store = options.Store.Connect();
-        await store.OpenAsync(options.Group, Shards, default);
-        foreach (var chargers in Enumerable.Range(0, Chargers).Select(number => $"CP{number:D5}").GroupBy(options.ShardOf))
-        {
-            var recovered = await store.TakeOverAsync(chargers.Key, "earlier", default);
-            var checkpoint = new ShardCheckpoint
-            {
-                Shard = chargers.Key, Epoch = recovered.Epoch, Number = 1, Release = true,
-                ShardState = new ShardState { Stations = chargers.Count(), InternalTopicsRead = true }.ToByteArray(),
-                Entities = [.. chargers.SelectMany(charger => RowsOf(charger, nowMs, random))],
-                Positions = [], DedupOffsets = [], OutboxAdded = [], OutboxRemoved = [],
-            };
-            (await store.CommitAsync([checkpoint], default)).ShouldBe([CheckpointOutcome.Committed]);
-        }
-    }
+        return [new Figure($"fleet page: first visit with 10,000 chargers, {database}, ms", tookMs, "< 1,000")];
+    });
 
     private static IEnumerable<EntityState> RowsOf(string charger, long nowMs, Random random)
     {

@@ -1,0 +1,56 @@
+using System.Globalization;
+using Analytics.Actors.Integration.Support;
+using Analytics.Actors.Tests;
+using Xunit.Abstractions;
+
+namespace Analytics.Actors.Integration.Performance;
+
+/// <summary>Measures the time that a node spends in commits, for many small rows in random order and for almost empty checkpoints.</summary>
+[Trait(Suite.Trait, Suite.Performance)]
+public class CheckpointBenchmark(ITestOutputHelper output)
+{
+    private const int Stations = 20_000, StationsPerRecord = 4_000, Records = 30;
+
+    [Theory]
+    [InlineData("SQLite")]
+    [InlineData("PostgreSQL")]
+    public Task Commits(string database) => Comparison.RunAsync(output, async build =>
+    {
+        using var node = await ProgramNode.StartAsync(build.Program, Meters.Pipeline, isPostgreSql: database == "PostgreSQL", "checkpoint.deferMs=0");
+        using var producer = new SourceProducer(node.Bootstrap, ProgramNode.Partitions);
+        var stations = Enumerable.Range(0, Stations).ToArray();
+        foreach (var chunk in stations.Chunk(StationsPerRecord)) await Meters.ChangeAsync(node, producer, chunk);
+        var random = TestSeed.Random(1);
+
+        var large = await MeasureAsync(StationsPerRecord);
+        var small = await MeasureAsync(1);
+        await node.StopAsync();
+        return
+        [
+            new Figure($"checkpoints: {database}, changed rows per second of commits", Records * StationsPerRecord / large.Seconds),
+            new Figure($"checkpoints: {database}, commit of one row, ms", 1_000 * small.Seconds / small.Count),
+        ];
+
+        async Task<(double Seconds, double Count)> MeasureAsync(int changed)
+        {
+            var before = await CommitsAsync(node);
+            for (var record = 0; record < Records; record++)
+            {
+                random.Shuffle(stations);
+                await Meters.ChangeAsync(node, producer, stations[..changed]);
+            }
+
+            var after = await CommitsAsync(node);
+            return (after.Seconds - before.Seconds, after.Count - before.Count);
+        }
+    });
+
+    private static async Task<(double Seconds, double Count)> CommitsAsync(ProgramNode node)
+    {
+        var lines = (await node.MetricsAsync()).Split('\n');
+        return (ValueOf("data_analysis_checkpoint_seconds_sum"), ValueOf("data_analysis_checkpoint_seconds_count"));
+
+        double ValueOf(string metric) =>
+            double.Parse(lines.Single(line => line.StartsWith(metric, StringComparison.Ordinal)).Split(' ')[^1], CultureInfo.InvariantCulture);
+    }
+}
