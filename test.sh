@@ -21,6 +21,7 @@ Usage: test.sh [--quick | --ci | --suite NAME | --full] [--no-install]
 The script names the missing Debian packages before it installs them with apt-get. In a terminal, it asks first.
 
 Suites:
+  tools         The longer tests of the offline commands and of the demo's checks
   scenarios     Long variants of the tests of the gate: deployments, rollbacks, ACLs, the dashboard and others
   faults        Long fault tests with real processes, and further upgrades
   properties    Large property tests, backtests, more simulator seeds and all planted bugs
@@ -36,7 +37,7 @@ for option; do
   if [ "$option" = --no-install ]; then ANALYTICS_TEST_INSTALL=no; else options+=("$option"); fi
 done
 set -- "${options[@]}"
-suites=(scenarios faults properties manual packaging benchmarks timing performance)
+suites=(tools scenarios faults properties manual packaging benchmarks timing performance)
 case $* in
   "") parts=(default) ;;
   --quick) parts=(quick) ;;

@@ -21,7 +21,7 @@ jobs:
       matrix:
         part: >-
           ${{ fromJSON((github.event_name == 'schedule' || github.event_name == 'workflow_dispatch')
-          && '["--ci", "--suite scenarios", "--suite faults", "--suite properties",
+          && '["--ci", "--suite tools", "--suite scenarios", "--suite faults", "--suite properties",
           "--suite manual", "--suite packaging", "--suite benchmarks",
           "--suite timing", "--suite performance"]'
           || '["--ci"]') }}
@@ -49,7 +49,21 @@ jobs:
           path: .run/kafka
           # Only the suite "faults" also downloads the oldest Kafka.
           key: kafka-${{ matrix.part == '--suite faults' && 'all' || 'current' }}-${{ hashFiles('tests/get-kafka.sh') }}
+      - uses: actions/cache@v4
+        if: matrix.part == '--ci' || matrix.part == '--suite faults' || matrix.part == '--suite performance'
+        with:
+          path: .run/releases
+          # The script lists the releases. The suite "performance" needs another build of the last one.
+          key: releases-${{ matrix.part == '--suite performance' && 'published' || 'plain' }}-${{ hashFiles('tests/build-release.sh', 'global.json') }}
       - run: bash .ci/run ${{ matrix.part }}
+      - name: Run the suite "tools" if its code has changed
+        if: github.event_name == 'push' || github.event_name == 'pull_request'
+        env:
+          BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
+        # The comparison also fails if the base is unknown, as after a forced push.
+        run: >-
+          git diff --quiet "$BASE" HEAD -- src/Analytics.Actors.Tool src/Analytics.Actors.Charging src/Analytics.Actors.Core/Charging
+          tests/Analytics.Actors.Tests/Tool || bash .ci/run --suite tools
       # The folder is empty unless a test has failed or was flaky.
       - uses: actions/upload-artifact@v4
         if: always()

@@ -10,6 +10,7 @@ packages_of() { # packages_of PART: prints the Debian packages that a tier or su
       echo "${deployment_packages[@]}" "${lint_packages[@]}" "${website_packages[@]}"
       ;;
     faults) echo "${kafka[@]}" iproute2 postgresql ;;
+    tools) echo "${component[@]}" python3-pandas ;;
     performance) echo "${component[@]}" ;;
     timing) echo "${kafka[@]}" postgresql ;;
     scenarios | properties) echo "${component[@]}" "${kafka[@]}" ;;

@@ -87,6 +87,12 @@ run_gate() {
   return 0
 }
 
+run_tools() {
+  build || return
+  unit_tests Suite=tools
+  return 0
+}
+
 run_scenarios() {
   install_kafka --current
   build && publish || return

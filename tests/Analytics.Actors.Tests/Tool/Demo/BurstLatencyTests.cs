@@ -7,7 +7,7 @@ using Analytics.Actors.Tool.Demo.Verification;
 namespace Analytics.Actors.Tests.Tool.Demo;
 
 /// <summary>Tests how the demo divides latencies between steady traffic and bursts.</summary>
-[Trait("Tier", "Gate")]
+[Trait("Suite", "tools")]
 public sealed class BurstLatencyTests
 {
     [Theory]

@@ -9,7 +9,7 @@ using Analytics.Actors.Tool.Demo.Verification;
 
 namespace Analytics.Actors.Tests.Tool.Demo;
 
-[Trait("Tier", "Gate")]
+[Trait("Suite", "tools")]
 public class DemoLedgerTests
 {
     [Fact]
@@ -254,7 +254,6 @@ public class DemoLedgerTests
 
     [Theory]
     [MemberData(nameof(WrongUploads))]
-    [Trait("Tier", "Gate")]
     public void A_wrong_upload_is_found(string wrong, string fault)
     {
         var run = FlawlessRun.OfFleet();

@@ -9,7 +9,7 @@ using Analytics.Actors.Tool.Demo.Fleet;
 namespace Analytics.Actors.Tests.Tool.Demo;
 
 /// <summary>Checks the fleet's hand-written expectations for its records against the core with the default pipeline.</summary>
-[Trait("Tier", "Gate")]
+[Trait("Suite", "tools")]
 public class ExpectationAgreementTests
 {
     private const long StartMs = 1_763_000_000_000;

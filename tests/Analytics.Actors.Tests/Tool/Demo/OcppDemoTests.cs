@@ -7,7 +7,7 @@ using Analytics.Actors.Tool.Demo.Ocpp;
 namespace Analytics.Actors.Tests.Tool.Demo;
 
 /// <summary>Tests the chargers, the ledger and the arguments of <c>demo --ocpp</c>.</summary>
-[Trait("Tier", "Component")]
+[Trait("Suite", "tools")]
 public sealed class OcppDemoTests
 {
     private const long StartMs = 1_762_214_400_000, HourMs = 3_600_000;

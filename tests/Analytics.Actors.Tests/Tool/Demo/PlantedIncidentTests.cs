@@ -59,7 +59,7 @@ public sealed class PlantedIncidentTests
 
     public static TheoryData<int> Runs => [.. Enumerable.Range(0, TestSeed.Scaled(1))];
 
-    [Theory, Trait("Tier", "Gate"), Trait("Size", "Scaled")]
+    [Theory, Trait("Suite", "tools"), Trait("Size", "Scaled")]
     [MemberData(nameof(Runs))]
     public void The_module_finds_the_planted_incidents_and_each_failed_attempt_has_its_reason(int run)
     {

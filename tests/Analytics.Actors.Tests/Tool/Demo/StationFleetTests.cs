@@ -7,7 +7,7 @@ using Analytics.Actors.Tool.Demo.Fleet;
 
 namespace Analytics.Actors.Tests.Tool.Demo;
 
-[Trait("Tier", "Gate")]
+[Trait("Suite", "tools")]
 public class StationFleetTests
 {
     // 2025-11-13 02:13:20 UTC, a Thursday morning in Shenzhen.
@@ -152,7 +152,6 @@ public class StationFleetTests
     }
 
     [Fact]
-    [Trait("Tier", "Gate")]
     public void Orders_have_fourteen_fields_and_the_state_of_charge_never_decreases_in_a_session()
     {
         var orders = Run(new FleetOptions { StartMs = StartMs, Stations = 12, RecordsPerSecond = 20, LateEvery = 0 }, 40 * 60_000)

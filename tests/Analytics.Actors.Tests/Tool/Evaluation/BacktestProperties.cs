@@ -4,7 +4,7 @@ using Analytics.Actors.Tool.Evaluation;
 namespace Analytics.Actors.Tests.Tool.Evaluation;
 
 /// <summary>Compares the scores of a backtest with a brute-force computation that keeps the whole history and shares no code with the product.</summary>
-[Trait("Tier", "Gate")]
+[Trait("Suite", "tools")]
 public class BacktestProperties
 {
     [Theory]

@@ -72,7 +72,7 @@ public class BacktestTests
     [Theory]
     [InlineData(300)]
     [InlineData(3_000)]
-    [Trait("Tier", "Gate")]
+    [Trait("Suite", "tools")]
     public void The_retained_state_does_not_grow_with_the_history(int periods)
     {
         var rig = new BacktestRig(60, 24, [Last(horizon: 12)]);
@@ -106,7 +106,7 @@ public class BacktestTests
     }
 
     [Fact]
-    [Trait("Tier", "Gate")]
+    [Trait("Suite", "tools")]
     public void The_text_stays_short_with_a_thousand_stations_and_a_long_horizon()
     {
         var rig = new BacktestRig(15, 2, [Last(horizon: 192)]);

@@ -41,7 +41,7 @@ public class BestBaselineTests
     }
 
     [Fact]
-    [Trait("Tier", "Gate")]
+    [Trait("Suite", "tools")]
     public void A_backtest_finds_the_best_baseline_overall_by_lead_and_by_station()
     {
         var rig = new BacktestRig(60, 168, [new TestForecast("m", 2, _ => new { next = Enumerable.Repeat(1, 2) })]);

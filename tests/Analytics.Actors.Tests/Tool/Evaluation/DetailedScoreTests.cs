@@ -4,7 +4,7 @@ using Analytics.Actors.Tool.Evaluation;
 namespace Analytics.Actors.Tests.Tool.Evaluation;
 
 /// <summary>Compares RMSE, daily energy, quantile scores and the baselines with a naive computation from the table.</summary>
-[Trait("Tier", "Component")]
+[Trait("Suite", "tools")]
 public class DetailedScoreTests
 {
     private const string Declared = """ "mean": "mean", "quantiles": "quantiles", """;
@@ -18,7 +18,6 @@ public class DetailedScoreTests
     [InlineData(60, 168, 24)]
     [InlineData(60, 30, 60)]
     [InlineData(30, 48, 48)]
-    [Trait("Tier", "Gate")]
     public void Scores_equal_a_naive_computation(int minutes, int window, int horizon)
     {
         var (random, perHour) = (TestSeed.Random(window), 60 / minutes);

@@ -21,7 +21,7 @@ public sealed class SessionBaselineTests
     }
 
     [Theory]
-    [Trait("Tier", "Gate")]
+    [Trait("Suite", "tools")]
     [InlineData(48, 60, 100)]
     [InlineData(6, 24, 14)]
     [InlineData(168, 24, 48)]
@@ -33,7 +33,7 @@ public sealed class SessionBaselineTests
     }
 
     [Theory]
-    [Trait("Tier", "Gate")]
+    [Trait("Suite", "tools")]
     [InlineData(50, 30)]
     [InlineData(3, 40)]
     public void Yesterday_is_the_final_value_of_the_latest_day_before_the_origin(int horizon, int latenessHours)

@@ -13,13 +13,12 @@ using static Analytics.Actors.Tests.Engine.Forecasts.SessionTable;
 namespace Analytics.Actors.Tests.Tool.Evaluation;
 
 /// <summary>Checks the inputs, labels and scores of a series of sessions, and the trigger "clock".</summary>
-[Trait("Tier", "Component")]
+[Trait("Suite", "tools")]
 public sealed class SessionLabelTests
 {
     private const double Forecast = 3;
 
     [Theory]
-    [Trait("Tier", "Gate")]
     [InlineData("clock", false)]
     [InlineData("clock", true)]
     [InlineData("period", false)]

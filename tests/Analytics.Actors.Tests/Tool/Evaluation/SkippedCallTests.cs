@@ -63,7 +63,7 @@ public sealed class SkippedCallTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Gate")]
+    [Trait("Suite", "tools")]
     public async Task Every_keeps_the_forecasts_of_modules_with_state_with_their_own_result_and_with_a_reader()
     {
         var rows = await RunAsync("evaluate", "--module", "rare", "--module", "own", "--module", "source", "--module", "reader");
@@ -75,7 +75,7 @@ public sealed class SkippedCallTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Gate")]
+    [Trait("Suite", "tools")]
     public async Task Every_keeps_the_exported_inputs_that_depend_on_earlier_calls() =>
         (await RunAsync("export", "--module", "own")).Select(row => (int?)row["input"]!["next"]).ShouldBe([null, 12, 24]);
 

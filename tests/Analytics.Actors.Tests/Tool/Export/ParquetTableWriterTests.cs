@@ -6,7 +6,7 @@ using Encoding = System.Text.Encoding;
 namespace Analytics.Actors.Tests.Tool.Export;
 
 /// <summary>Checks that a Parquet table keeps every value when columns appear late or change their type.</summary>
-[Trait("Tier", "Gate")]
+[Trait("Suite", "tools")]
 public sealed class ParquetTableWriterTests : IDisposable
 {
     private static readonly string[][] Families =

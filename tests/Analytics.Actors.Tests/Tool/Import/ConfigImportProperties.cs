@@ -5,7 +5,7 @@ using Analytics.Actors.Tool.Cli.Authoring;
 namespace Analytics.Actors.Tests.Tool.Import;
 
 /// <summary>Generates configurations of the Python library. Each must import as the user's service and nothing else, and pass the check.</summary>
-[Trait("Tier", "Component"), Trait("Size", "Scaled")]
+[Trait("Suite", "tools"), Trait("Size", "Scaled")]
 public sealed class ConfigImportProperties : IDisposable
 {
     private static readonly JsonObject Shipped = JsonNode.Parse(

@@ -4,7 +4,7 @@ using Analytics.Actors.Tool.Import;
 namespace Analytics.Actors.Tests.Tool.Import;
 
 /// <summary>Tests reading the settings of a Python file without running it. A setting that cannot be determined has no value.</summary>
-[Trait("Tier", "Component")]
+[Trait("Suite", "tools")]
 public class PythonFileTests
 {
     [Fact]
@@ -167,7 +167,6 @@ public class PythonFileTests
     }
 
     [Fact]
-    [Trait("Tier", "Gate")]
     public async Task Expressions_that_exceed_the_evaluation_limit_are_not_evaluated()
     {
         var reports = await PythonReader.ReadAsync(

@@ -11,7 +11,7 @@ namespace Analytics.Actors.Tests.Tool.Import;
 /// Properties of the Python file reader: every value that it reports as known equals the value that Python computes, and no text breaks a reader.
 /// <c>ANALYTICS_IMPORTS</c> sets the number of files (default 1000), and <c>ANALYTICS_SEED</c> sets the seed of the first file.
 /// </summary>
-[Trait("Tier", "Gate")]
+[Trait("Suite", "tools")]
 public class PythonPropertyTests
 {
     private const int EachTime = 1_000;

@@ -12,7 +12,7 @@ using Analytics.Actors.Tool.Recompute;
 namespace Analytics.Actors.Tests.Tool.Recompute;
 
 /// <summary>Tests which records an offline command reads from Kafka, and in which order.</summary>
-[Trait("Tier", "Component")]
+[Trait("Suite", "tools")]
 public sealed class KafkaRecordSourceTests
 {
     private const long HourMs = 3_600_000, StartMs = 1_762_214_400_000, NowMs = StartMs + 1_000 * HourMs;

@@ -115,7 +115,7 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Tier", "Gate")]
+    [Trait("Suite", "tools")]
     public async Task An_interrupted_run_publishes_nothing_twice()
     {
         var interrupted = await CommandRun.UntilAsync(false, text => text.Contains("will be published", StringComparison.Ordinal),
@@ -128,7 +128,7 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Tier", "Gate")]
+    [Trait("Suite", "tools")]
     public async Task A_repeat_publishes_the_rest_after_an_interruption_between_two_uploads()
     {
         using var uploads = SpooledUpload.NewSpool();
@@ -150,7 +150,7 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
     [Theory]
     [InlineData("examples.jsonl")]
     [InlineData("examples.parquet")]
-    [Trait("Tier", "Gate")]
+    [Trait("Suite", "tools")]
     public async Task Export_rebuilds_the_private_state_of_a_dependency(string name)
     {
         var run = await cluster.RunAsync("export", "--module", "after", "--since", Time(3), "--out", cluster.PathOf(name));
@@ -162,7 +162,7 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Tier", "Gate")]
+    [Trait("Suite", "tools")]
     public async Task Private_state_is_rebuilt_from_the_oldest_record()
     {
         var run = await cluster.RunAsync("recompute", "--module", "total", "--since", Time(3), "--station", "S1", "--out", cluster.PathOf("out.jsonl"));
@@ -173,7 +173,7 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Tier", "Gate")]
+    [Trait("Suite", "tools")]
     public async Task Private_state_is_rebuilt_although_no_call_in_the_range_changes_it()
     {
         var uploads = await cluster.RecomputeAsync("rare", "--since", Time(3), "--station", "S1");
@@ -187,7 +187,7 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Tier", "Gate")]
+    [Trait("Suite", "tools")]
     public async Task Try_rebuilds_the_input_for_every_kind_of_batch_id()
     {
         ((int)(await TryAsync("chained", "S2", batches[1]))["input"]!["kw"]!).ShouldBe(20);
@@ -200,7 +200,7 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Tier", "Gate")]
+    [Trait("Suite", "tools")]
     public async Task Mistakes_are_refused_with_their_cause()
     {
         (string Words, string Message)[] mistakes =

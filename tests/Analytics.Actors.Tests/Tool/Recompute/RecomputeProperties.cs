@@ -6,7 +6,7 @@ using Analytics.Actors.Tests.Node.Http;
 namespace Analytics.Actors.Tests.Tool.Recompute;
 
 /// <summary>Checks on generated records that unchanged code recomputes what a live node has uploaded, under the same batch ids.</summary>
-[Trait("Tier", "Gate")]
+[Trait("Suite", "tools")]
 public sealed class RecomputeProperties
 {
     private const string Pipeline = """

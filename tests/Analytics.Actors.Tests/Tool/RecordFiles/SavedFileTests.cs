@@ -11,7 +11,7 @@ namespace Analytics.Actors.Tests.Tool.RecordFiles;
 /// <summary>
 /// Tests files as editors, spreadsheets and shells save them. A file is read correctly or rejected with the location and the cause. No id is garbled.
 /// </summary>
-[Trait("Tier", "Component")]
+[Trait("Suite", "tools")]
 public sealed class SavedFileTests : IDisposable
 {
     private const string Pipeline = """
@@ -33,7 +33,6 @@ public sealed class SavedFileTests : IDisposable
         ["utf-8", "utf-8 bom", "utf-16 bom", "utf-16be bom", "utf-16", "utf-16be", "utf-32 bom", "gb18030 bom", "crlf", "cr", "joined", "joined bom"];
 
     [Theory, MemberData(nameof(CertainWays))]
-    [Trait("Tier", "Gate")]
     public async Task A_file_with_an_unambiguous_encoding_is_read(string way)
     {
         var records = string.Join('\n', Record(0, "深圳站"), "", Record(1, "Münster"), Record(2, "Łódź"));
@@ -126,7 +125,6 @@ public sealed class SavedFileTests : IDisposable
         "A\n,,\nB", "\u202AA\u202C\nB", "C\nD", "E\nF", "G\nH", "// 2 “records\nA\n/* {\n */ B // b");
 
     [Theory, MemberData(nameof(Edited))]
-    [Trait("Tier", "Gate")]
     public async Task Records_are_read_as_people_edit_and_paste_them(string form)
     {
         var (a, b) = (Record(0, "A"), Record(1, "B"));

@@ -43,7 +43,7 @@ public sealed class TableSourceTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Gate")]
+    [Trait("Suite", "tools")]
     public void A_damaged_workbook_is_read_or_rejected_with_a_message()
     {
         var (random, rejected) = (TestSeed.Random(53), 0);

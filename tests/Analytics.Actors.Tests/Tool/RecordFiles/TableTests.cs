@@ -10,7 +10,7 @@ using Analytics.Actors.Tool.RecordFiles;
 namespace Analytics.Actors.Tests.Tool.RecordFiles;
 
 /// <summary>Tests CSV and Parquet tables as records. A table is read correctly, or rejected with the place and the cause.</summary>
-[Trait("Tier", "Component")]
+[Trait("Suite", "tools")]
 public sealed class TableTests : IDisposable
 {
     private const string Pipeline = """
@@ -150,7 +150,6 @@ public sealed class TableTests : IDisposable
     [Theory]
     [InlineData("", "x", "line 2, column 1: the row is longer than the limit of 16 MB")]
     [InlineData("\"", "x\n", "t.csv:2: the row has a quote that is not closed within the limit of 16 MB")]
-    [Trait("Tier", "Gate")]
     public void A_row_beyond_the_limit_is_rejected_with_the_cause(string opening, string end, string message)
     {
         var text = $"stationId,at,kw\n1,2024-01-01,{opening}{string.Concat(Enumerable.Repeat(end.PadLeft(1024, 'x'), 17 * 1024))}";
@@ -193,7 +192,6 @@ public sealed class TableTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Gate")]
     public void A_damaged_table_is_read_or_rejected_with_a_message()
     {
         var random = TestSeed.Random(42);

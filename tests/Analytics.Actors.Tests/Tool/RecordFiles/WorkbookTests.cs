@@ -12,7 +12,7 @@ using Analytics.Actors.Tool.RecordFiles.Workbooks;
 namespace Analytics.Actors.Tests.Tool.RecordFiles;
 
 /// <summary>Tests merged cells, number formats, formulas and the limits of <c>.xlsx</c> files.</summary>
-[Trait("Tier", "Component")]
+[Trait("Suite", "tools")]
 public sealed class WorkbookTests : IDisposable
 {
     private const string Header = "Station|Start|End|kWh";

@@ -6,7 +6,7 @@ using Analytics.Actors.Tests.Tool.RecordFiles.Logs;
 namespace Analytics.Actors.Tests.Tool.Reporting;
 
 /// <summary>Follows the manual's steps from a report to the files for EV-ChART, which accepts no empty value in a row with data.</summary>
-[Trait("Tier", "Component")]
+[Trait("Suite", "tools")]
 public sealed class EvChartTests : IDisposable
 {
     private const string PortColumns = "station,gun,station_id,port_id,network_provider";
@@ -38,7 +38,7 @@ public sealed class EvChartTests : IDisposable
         error.ShouldMatch("(?s)their mean power as power_kw: 1,.*requires twelve months");
     }
 
-    [Fact, Trait("Tier", "Gate")]
+    [Fact]
     public async Task A_mostly_unknown_state_raises_a_warning()
     {
         var log = new ReportLog().Heartbeats("A", 0, 120).Status("A", 100, "Available");
@@ -58,7 +58,6 @@ public sealed class EvChartTests : IDisposable
     [InlineData("A,1,S,a,n|A,2,S,a,n", "appears twice")]
     [InlineData("A,1,S,,n", "Fill in")]
     [InlineData("X,1,S,a,n", "names no connector of the report")]
-    [Trait("Tier", "Gate")]
     public async Task A_wrong_list_of_ports_is_refused(string ports, string message)
     {
         var (code, error) = await ConvertAsync(files.Write("a.log", new ReportLog().Boot("A").Heartbeats("A", 10, 20).Lines), ports.Split('|'));

@@ -10,7 +10,7 @@ namespace Analytics.Actors.Tests.Tool.Reporting;
 /// Tests how a report reads and shows the two fleet tables. A/1, A/2 and 7/1 are down from 09:00 to 12:00. In the tables, | ends a row, and @ stands for
 /// a date.
 /// </summary>
-[Trait("Tier", "Component")]
+[Trait("Suite", "tools")]
 public sealed class ExcludedPeriodTests : IDisposable
 {
     private const string Pipeline = """ "topics": { "UP": { "source": "frames", "ocpp": "availability" } }, "modules": {} """;

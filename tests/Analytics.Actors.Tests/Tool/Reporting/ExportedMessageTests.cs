@@ -15,7 +15,7 @@ using ParquetSharp.Arrow;
 namespace Analytics.Actors.Tests.Tool.Reporting;
 
 /// <summary>Writes one day of two chargers as backends export it, and checks the times that <c>report</c> uses.</summary>
-[Trait("Tier", "Component")]
+[Trait("Suite", "tools")]
 public sealed partial class ExportedMessageTests : IDisposable
 {
     private static readonly List<Message> Timed =
@@ -42,7 +42,6 @@ public sealed partial class ExportedMessageTests : IDisposable
     [InlineData("a.csv", "exported,station_id,created,action,payload", "2025-07-01 09:30:00,@charger,@unix,@action,@cell", 0)]
     [InlineData("a.jsonl", null, """{"chargerId":"@charger","at":{"$date":"@(yyyy-MM-ddTHH:mm:ssZ)"},"action":"@action","data":@payload}""", 0)]
     [InlineData("a.jsonl", null, """{"chargerId":"@charger","ts":@unix,"frame":@frame}""", 0)]
-    [Trait("Tier", "Gate")]
     public async Task A_call_counts_at_the_time_of_its_row(string name, string? header, string layout, int hours)
     {
         var rows = Calls.ConvertAll(call => call.Write(layout, hours));

@@ -8,7 +8,7 @@ using Analytics.Actors.Tests.Tool.RecordFiles.Logs;
 namespace Analytics.Actors.Tests.Tool.Reporting;
 
 /// <summary>Tests the target, the trend, the sites and the attempts of a report.</summary>
-[Trait("Tier", "Component")]
+[Trait("Suite", "tools")]
 public sealed class FleetQuestionTests(BrokerFixture fixture) : IClassFixture<BrokerFixture>, IDisposable
 {
     private const int Day = 1_440;
@@ -102,7 +102,6 @@ public sealed class FleetQuestionTests(BrokerFixture fixture) : IClassFixture<Br
     }
 
     [Fact]
-    [Trait("Tier", "Gate")]
     public async Task A_lookups_topic_is_read_from_kafka()
     {
         var (frames, sites, brokers) = (fixture.NewTopic(1), fixture.NewTopic(1), fixture.Broker.BootstrapServers);

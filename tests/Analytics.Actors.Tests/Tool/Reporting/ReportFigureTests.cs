@@ -7,7 +7,7 @@ using Analytics.Actors.Tests.Tool.RecordFiles.Logs;
 namespace Analytics.Actors.Tests.Tool.Reporting;
 
 /// <summary>Tests the figures of <c>analytics report</c> on logs with planted incidents.</summary>
-[Trait("Tier", "Component")]
+[Trait("Suite", "tools")]
 public sealed class ReportFigureTests : IDisposable
 {
     private readonly LogFiles files = new();
@@ -181,7 +181,6 @@ public sealed class ReportFigureTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Gate")]
     [Trait("Size", "Scaled")]
     public async Task Adjacent_reports_add_up_to_the_report_of_the_whole_period()
     {
@@ -240,7 +239,6 @@ public sealed class ReportFigureTests : IDisposable
 
     // ChargerCaseTests expects the same hours from the view power.
     [Theory]
-    [Trait("Tier", "Gate")]
     [InlineData("01-begin-register-zero")]
     [InlineData("02-register-in-kwh-as-wh")]
     [InlineData("04-local-time-west-of-utc")]
@@ -273,7 +271,6 @@ public sealed class ReportFigureTests : IDisposable
 
     // docs/reference/reliability.md compares these figures with those of the SQL models of kwwhat, which publishes the log.
     [SharedDataFact]
-    [Trait("Tier", "Gate")]
     public async Task The_published_log_of_14_days_gives_the_attempts_of_its_publisher()
     {
         var report = await ReportLog.JsonAsync("--records", SharedData.Path("data", "kwwhat-ocpp-1.6.csv.gz"));

@@ -5,7 +5,7 @@ using PuppeteerSharp.Media;
 namespace Analytics.Actors.Tests.Tool.Reporting;
 
 /// <summary>Tests the layout of the report's page in a real browser, with long ids and markup in them.</summary>
-[Trait("Tier", "Gate")]
+[Trait("Suite", "tools")]
 public sealed class ReportPageTests(Browser browser) : IClassFixture<Browser>, IDisposable
 {
     private const string Worst = "DE*ABC*E0123456789012345678901234567890123456789", Site = "<img src=x>";

@@ -4,7 +4,7 @@ using Analytics.Actors.Tests.Tool.RecordFiles.Logs;
 namespace Analytics.Actors.Tests.Tool.Reporting;
 
 /// <summary>Tests the durations and the revenue in the report of a table of sessions.</summary>
-[Trait("Tier", "Component")]
+[Trait("Suite", "tools")]
 public sealed class SessionRevenueTests : IDisposable
 {
     private readonly LogFiles files = new();
@@ -30,7 +30,6 @@ public sealed class SessionRevenueTests : IDisposable
     [InlineData("Cost", "3 EUR|4 EUR|EUR 5", 12.0, null)]
     [InlineData("Cost;Currency code", "3;978|4;840|5;978", null, "mixed-currencies")]
     [InlineData("Cost per kWh;Cost center", "0.4;4711|0.4;4711|0.5;4712", null, null)]
-    [Trait("Tier", "Gate")]
     public async Task The_revenue_is_the_sum_of_a_column_that_is_certainly_the_cost(string columns, string cells, double? revenue, string? warning)
     {
         var report = await ReportLog.JsonAsync("--records", Table(columns, cells));

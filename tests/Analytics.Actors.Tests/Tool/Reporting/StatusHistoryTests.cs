@@ -10,7 +10,7 @@ using Apache.Arrow.Types;
 namespace Analytics.Actors.Tests.Tool.Reporting;
 
 /// <summary>Tests the report of a history of statuses. In the tables, | ends a row, and @ stands for a date.</summary>
-[Trait("Tier", "Component")]
+[Trait("Suite", "tools")]
 public sealed class StatusHistoryTests : IDisposable
 {
     private const string Header = "charger,connector,time,status|", Hour = "A/1 available=60 faulted=30";
@@ -31,7 +31,6 @@ public sealed class StatusHistoryTests : IDisposable
     [InlineData("time,status", "{0:s},{1}", "--charger", "A")]
     [InlineData("charger,time,message,result", "A,{0:s},StatusNotification,Info= / Status={1}", "--status", "result")]
     [InlineData("", """{{"location":{{"id":"A"}},"evse":{{"uid":1,"status":"{1}"}},"last_updated":{2}000}}""")]
-    [Trait("Tier", "Gate")]
     public async Task Columns_and_notations_are_found(string header, string row, params string[] options)
     {
         var rows = new[] { (0, "AVAILABLE"), (60, "faulted"), (90, "Available") }.Select(entry =>
@@ -217,7 +216,6 @@ public sealed class StatusHistoryTests : IDisposable
     [InlineData(Header + "A,1,@08:00,Available", "Write VALUE=STATE", "--status-map", "x=broken")]
     [InlineData(Header + "A,1,@08:00,Available", "does not apply", "--offline-after", "1h")]
     [InlineData(Header + "A,1,@08:00,Available", "before --since", "--since", "2025-07-01")]
-    [Trait("Tier", "Gate")]
     public async Task An_input_without_a_reliable_result_is_refused(string rows, string message, params string[] options)
     {
         var run = await CommandRun.RunAsync(["report", "--records", Csv(rows), .. options]);

@@ -5,7 +5,7 @@ using Analytics.Actors.Tool.Reporting;
 namespace Analytics.Actors.Tests.Tool.Reporting;
 
 /// <summary>Tests how <c>analytics report</c> shows the offline limits, the warnings and the unknown time behind an uptime.</summary>
-[Trait("Tier", "Component")]
+[Trait("Suite", "tools")]
 public sealed class UptimeBasisTests : IDisposable
 {
     private readonly LogFiles files = new();

@@ -12,7 +12,7 @@ public sealed class NextCommandTests : IDisposable
     public void Dispose() => files.Dispose();
 
     [Theory]
-    [Trait("Tier", "Gate")]
+    [Trait("Suite", "tools")]
     [InlineData("chargers.log", "report")]
     [InlineData("sessions.csv", "evaluate")]
     public Task A_log_is_reported_and_sessions_are_backtested(string sample, string command) =>

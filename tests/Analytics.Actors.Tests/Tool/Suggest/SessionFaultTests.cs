@@ -7,7 +7,7 @@ using static Analytics.Actors.Tests.Tool.Suggest.SessionTableFiles;
 namespace Analytics.Actors.Tests.Tool.Suggest;
 
 /// <summary>Tests tables of sessions with ambiguous notations, placeholders and faulty rows.</summary>
-[Trait("Tier", "Component")]
+[Trait("Suite", "tools")]
 public sealed class SessionFaultTests : IDisposable
 {
     private const string Header = "Station,Start,End,kWh";

@@ -4,7 +4,7 @@ using Analytics.Actors.Tests.Tool.Cli;
 namespace Analytics.Actors.Tests.Tool.Suggest;
 
 /// <summary>Tests which rows of a table count as sessions and to which station they belong, in a report and in a suggested pipeline.</summary>
-[Trait("Tier", "Component")]
+[Trait("Suite", "tools")]
 public sealed class SessionRowTests : IDisposable
 {
     private const string Morning = "2024-01-13 08:00,2024-01-13 09:10";
@@ -90,7 +90,6 @@ public sealed class SessionRowTests : IDisposable
     [InlineData("Charger", "Gyors", "Lassú", true)]
     [InlineData("Charger", "CP1", "CP2", false)]
     [InlineData("Station", "North", "South", false)]
-    [Trait("Tier", "Gate")]
     public async Task A_station_that_may_be_a_type_of_charger_is_uncertain(string name, string first, string second, bool isUncertain)
     {
         var file = files.Write("t.csv", $"{name},Start,End,kWh", $"{first},{Morning},7", $"{second},{Morning},5");
@@ -155,7 +154,6 @@ public sealed class SessionRowTests : IDisposable
     [InlineData("\uAC15\uB0A8", "\u1100\u1161\u11BC\u1102\u1161\u11B7", "spaces, accents")]
     [InlineData("North Gate", "North\u00A0 Gate", "spaces, accents")]
     [InlineData("North 1", "Ｎｏｒｔｈ １.", "spaces, accents")]
-    [Trait("Tier", "Gate")]
     public async Task Two_spellings_of_a_station_are_reported(string first, string second, string difference)
     {
         var file = files.Write("t.csv", "Station,Start,End,kWh", $"{first},{Morning},7", $"South,{Morning},6", $"{second},{Morning},5");

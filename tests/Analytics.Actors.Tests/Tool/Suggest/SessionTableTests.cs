@@ -44,7 +44,7 @@ public sealed class SessionTableTests : IDisposable
     [Theory]
     [InlineData("German")]
     [InlineData("No known word")]
-    [Trait("Tier", "Gate")]
+    [Trait("Suite", "tools")]
     public Task A_table_gives_the_load_of_its_sessions(string name) => CheckLoadAsync(name);
 
     [Fact]
@@ -93,6 +93,7 @@ public sealed class SessionTableTests : IDisposable
     }
 
     [Fact]
+    [Trait("Suite", "tools")]
     public async Task An_implausible_year_names_its_column()
     {
         var run = await files.TrySuggestAsync(Case("10-year-0018"));
@@ -108,7 +109,7 @@ public sealed class SessionTableTests : IDisposable
     [InlineData("station,start,end,energy", "#station,#start,#end,#kwh kWh", "\"3 kWh\" is not a number", null)]
     [InlineData("a,b,c,d", "#station,#start,#cost,#kwh", "For sessions, name the columns with --start, --end or --duration", null)]
     [InlineData("North,2024-01-14T08:00:00,2024-01-14T09:00:00,5", "#station,#start,#end,#kwh", "the table has no header", null)]
-    [Trait("Tier", "Gate")]
+    [Trait("Suite", "tools")]
     public async Task An_open_choice_names_the_candidates_and_an_option_settles_it(string header, string format, string message, string? options)
     {
         var file = files.Write("t.csv", header, row => Fill(format, row));
@@ -122,6 +123,7 @@ public sealed class SessionTableTests : IDisposable
     }
 
     [Fact]
+    [Trait("Suite", "tools")]
     public async Task An_option_names_two_meter_readings()
     {
         var file = files.Write("t.csv", "Station,Start,End,a,b", row => $"{row.Station},{row.Start:s},{row.End:s},500,{500 + row.Kwh:0.00}");
@@ -134,6 +136,7 @@ public sealed class SessionTableTests : IDisposable
     [InlineData("--start End --end Start", "\"Start\" is not a time after \"End\"")]
     [InlineData("--start Station", "\"North\" cannot be used as a time")]
     [InlineData("--separator ab", "must be comma, semicolon, tab")]
+    [Trait("Suite", "tools")]
     public async Task A_wrong_option_is_an_error(string options, string message)
     {
         var file = files.Write("t.csv", "Station,Start,End,kWh", row => $"{row.Station},{row.Start:s},{row.End:s},{row.Kwh}");
@@ -143,7 +146,7 @@ public sealed class SessionTableTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Gate")]
+    [Trait("Suite", "tools")]
     public async Task Faulty_rows_are_counted_and_the_lateness_covers_the_longest_plausible_session()
     {
         var output = await files.SuggestAsync(files.Write("t.csv", "station,start,end,kwh", "0,2024-01-01 08:00,2024-01-11 09:00,5",
@@ -162,10 +165,12 @@ public sealed class SessionTableTests : IDisposable
     [Theory]
     [InlineData("station,measured,received,energy_kwh", "#station,#start,#start,#kwh")]
     [InlineData("station,valid_from,valid_to,price", "#station,#start,#end,#cost")]
+    [Trait("Suite", "tools")]
     public async Task Other_tables_are_not_sessions(string header, string format) =>
         (await files.SuggestAsync(files.Write("t.csv", header, row => Fill(format, row)), "--topic", "T")).ShouldNotContain("\"until\": ");
 
     [Fact]
+    [Trait("Suite", "tools")]
     public async Task The_offset_of_the_times_gives_the_zone()
     {
         var run = await CommandRun.RunAsync(
@@ -178,6 +183,7 @@ public sealed class SessionTableTests : IDisposable
     }
 
     [Fact]
+    [Trait("Suite", "tools")]
     public async Task The_report_has_the_energy_and_no_statuses()
     {
         var file = files.Write("t.csv", "Station,Start,End,kWh", row => $"<{row.Station}>,{row.Start:s},{row.End:s},{row.Kwh}");
@@ -201,6 +207,7 @@ public sealed class SessionTableTests : IDisposable
     }
 
     [Fact]
+    [Trait("Suite", "tools")]
     public async Task The_sample_gives_the_output_in_the_manual()
     {
         var (file, page) = (Path.Combine(Repository.Root, "docs", "samples", "sessions.csv"), Path.Combine(Repository.Root, "docs", "report.md"));
@@ -211,8 +218,8 @@ public sealed class SessionTableTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Gate")]
     [Trait("Size", "Scaled")]
+    [Trait("Suite", "tools")]
     public async Task A_damaged_table_gives_a_valid_pipeline_or_a_message()
     {
         var random = TestSeed.Random(53);

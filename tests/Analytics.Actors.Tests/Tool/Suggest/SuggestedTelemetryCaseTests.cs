@@ -6,7 +6,7 @@ using Analytics.Actors.Tool.Suggest;
 namespace Analytics.Actors.Tests.Tool.Suggest;
 
 /// <summary>Checks unchanged suggestions against the expected values of the streams in tests/inputs/telemetry.</summary>
-[Trait("Tier", "Component")]
+[Trait("Suite", "tools")]
 public class SuggestedTelemetryCaseTests
 {
     [Fact]

@@ -11,7 +11,7 @@ namespace Analytics.Actors.Tests.Tool.Suggest;
 /// Writes the same charging in many formats and checks that the unchanged suggestion gives the same power. From 08:00 to 11:00, gun 1 draws 12 kW and
 /// gun 2 draws 24 kW.
 /// </summary>
-[Trait("Tier", "Component")]
+[Trait("Suite", "tools")]
 public class SuggestedTelemetryTests
 {
     private const long StartMs = 1_762_243_200_000, MinuteMs = 60_000;
@@ -37,7 +37,6 @@ public class SuggestedTelemetryTests
     [InlineData($$"""{"cp":"S1","message":[2,"@ms","MeterValues",{{MeterValues}}]}""")]
     [InlineData($$"""{"meta":{"chargeBoxId":"S1"},"action":"MeterValues","body":{{MeterValues}}}""",
         """{"meta":{"chargeBoxId":"S1"},"action":"MeterValues","body":{}}""")]
-    [Trait("Tier", "Gate")]
     public void Readings_become_power_per_gun(params string[] formats)
     {
         var run = new SuggestionRun([.. Readings(formats)]);

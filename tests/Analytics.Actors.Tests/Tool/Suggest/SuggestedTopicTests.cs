@@ -13,7 +13,7 @@ using Analytics.Actors.Tool.Suggest;
 namespace Analytics.Actors.Tests.Tool.Suggest;
 
 /// <summary>Tests suggested topic declarations. A suggestion must find the station id, the time and the window, and must state what is uncertain.</summary>
-[Trait("Tier", "Component")]
+[Trait("Suite", "tools")]
 public class SuggestedTopicTests
 {
     // 11:00 in China.
@@ -32,7 +32,6 @@ public class SuggestedTopicTests
 
     /// <summary>Compares the suggestions with the handwritten declarations of the default pipeline.</summary>
     [Theory, MemberData(nameof(OwnTopics))]
-    [Trait("Tier", "Gate")]
     public void Suggestions_for_the_default_topics_match_the_default_pipeline(string topic)
     {
         var (text, proposed, inputs) = Propose(topic, [.. Fleet.Value[topic].TakeLast(1_000)]);

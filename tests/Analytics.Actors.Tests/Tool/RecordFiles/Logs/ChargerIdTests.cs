@@ -13,7 +13,7 @@ using static Analytics.Actors.Tests.Tool.RecordFiles.Logs.LogFiles;
 namespace Analytics.Actors.Tests.Tool.RecordFiles.Logs;
 
 /// <summary>Tests how the reader of logs finds the chargers, and that it never merges them in silence.</summary>
-[Trait("Tier", "Component")]
+[Trait("Suite", "tools")]
 public sealed class ChargerIdTests : IDisposable
 {
     private const string Time = "@(yyyy-MM-dd HH:mm:ss)";
@@ -51,7 +51,6 @@ public sealed class ChargerIdTests : IDisposable
     }
 
     [Theory, MemberData(nameof(Layouts))]
-    [Trait("Tier", "Gate")]
     public async Task The_suggested_pattern_finds_the_same_chargers(string layout, string ids)
     {
         var lines = Fleet(layout, ids.Split(','));

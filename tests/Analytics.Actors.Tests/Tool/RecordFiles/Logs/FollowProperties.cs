@@ -14,7 +14,7 @@ using Analytics.Actors.Tool.RecordFiles.Logs.Following;
 namespace Analytics.Actors.Tests.Tool.RecordFiles.Logs;
 
 /// <summary>Runs <c>send --follow</c>, an in-memory broker and a node. Each line names a new charger, so the fleet shows every lost line.</summary>
-[Trait("Tier", "Gate")]
+[Trait("Suite", "tools")]
 public sealed class FollowProperties : IAsyncLifetime, IDisposable
 {
     private const string GuessedLayout = "{0} >";

@@ -8,7 +8,7 @@ using static Analytics.Actors.Tests.Tool.RecordFiles.Logs.LogFiles;
 namespace Analytics.Actors.Tests.Tool.RecordFiles.Logs;
 
 /// <summary>Tests that a growing file is read completely, whatever happens to it between two reads.</summary>
-[Trait("Tier", "Component")]
+[Trait("Suite", "tools")]
 public sealed class FollowedFileTests : IDisposable
 {
     private readonly LogFiles files = new();

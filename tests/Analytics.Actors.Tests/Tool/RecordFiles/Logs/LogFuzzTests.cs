@@ -10,7 +10,7 @@ using Analytics.Actors.Tool.RecordFiles.Logs;
 namespace Analytics.Actors.Tests.Tool.RecordFiles.Logs;
 
 /// <summary>Fuzzes the readers of OCPP logs. <c>ANALYTICS_FUZZ</c> sets the number of files.</summary>
-[Trait("Tier", "Component")]
+[Trait("Suite", "tools")]
 public sealed class LogFuzzTests : IDisposable
 {
     private static readonly int Runs = int.Parse(Environment.GetEnvironmentVariable("ANALYTICS_FUZZ") ?? "240", CultureInfo.InvariantCulture);
@@ -27,7 +27,6 @@ public sealed class LogFuzzTests : IDisposable
     public void Dispose() => files.Dispose();
 
     [Fact]
-    [Trait("Tier", "Gate")]
     public void A_damaged_file_gives_records_or_an_error_that_names_the_file()
     {
         var random = TestSeed.Random(1);
@@ -90,7 +89,6 @@ public sealed class LogFuzzTests : IDisposable
     [InlineData("[2,\\")]
     [InlineData("\\")]
     [InlineData("[2,1,1,")]
-    [Trait("Tier", "Gate")]
     public void A_long_line_of_one_repeated_piece_is_read(string piece)
     {
         var filler = string.Concat(Enumerable.Repeat(piece, 400_000 / piece.Length));

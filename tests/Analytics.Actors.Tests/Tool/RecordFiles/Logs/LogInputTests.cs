@@ -343,7 +343,7 @@ public sealed class LogInputTests : IDisposable
     }
 
     [SharedDataFact]
-    [Trait("Tier", "Gate")]
+    [Trait("Suite", "tools")]
     public void The_published_table_of_frames_needs_no_declaration_but_the_views()
     {
         var records = Read(SharedData.Path("data", "kwwhat-ocpp-1.6.csv.gz"));
