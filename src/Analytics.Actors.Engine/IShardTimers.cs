@@ -1,6 +1,6 @@
 namespace Analytics.Actors.Engine;
 
-/// <summary>A component of a shard that has timers. The shard has one list of these components, so it cannot omit one from a single duty.</summary>
+/// <summary>A component whose timers its shard fires. The shard has one list of these components, so it cannot omit one from a single duty.</summary>
 internal interface IShardTimers
 {
     /// <summary>When the next timer is due, in ms; null if there is none.</summary>

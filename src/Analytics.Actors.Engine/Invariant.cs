@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 
 namespace Analytics.Actors.Engine;
 
-/// <summary>Checks an invariant, also in a release build. A violation is a bug, and stops the shard before it commits a wrong state.</summary>
+/// <summary>Checks an invariant, also in a release build. A violation is a bug, and throws before a wrong state can commit.</summary>
 internal static class Invariant
 {
     public static void Require([DoesNotReturnIf(false)] bool holds, [CallerArgumentExpression(nameof(holds))] string condition = "")

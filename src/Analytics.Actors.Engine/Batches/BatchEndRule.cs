@@ -20,9 +20,11 @@ internal enum WaitVerdict { End, WaitUpToLimit, Wait }
 ///   OutcomeStatuses: why is  &lt;----------|------ request -------------+
 ///     the outcome absent? --------------|------ status -----------> VerdictOf each awaited shard
 ///   (StatusExchange carries both)       |                            |  End, for all shards ------------------> end (CauseOf)
-///                                       |                            |  WaitUpToLimit, for StallLimitMs ------> end (CauseOf)
+///                                       |                            |  WaitUpToLimit: HasStalledTooLong? ----> end (CauseOf)
 ///                                       +------ next round ----------+  otherwise
-/// </code></remarks>
+/// </code>
+/// A window that awaits records of a backlog sends no request. Two batches need no rule: that of a removed module ends at its next timer, and one whose
+/// manifest never arrives ends with the outcomes that it has.</remarks>
 internal static class BatchEndRule
 {
     /// <summary>No shorter call is a straggler.</summary>
@@ -68,6 +70,22 @@ internal static class BatchEndRule
         OutcomeDelay.Stuck => WaitVerdict.WaitUpToLimit,
         _ => WaitVerdict.Wait,
     };
+
+    /// <summary>Returns true if a round counts towards <see cref="StallLimitMs"/>.</summary>
+    /// <param name="verdict">The most patient verdict of the awaited shards, because one reason to wait is enough.</param>
+    public static bool IsStalled(Batch batch, WaitVerdict verdict, bool awaitsRecords)
+    {
+        var hasReason = verdict == WaitVerdict.Wait || awaitsRecords;
+        return !hasReason && !IsBeforeDeadline(batch);
+    }
+
+    /// <param name="awaited">The shards from which the batch lacks outcomes.</param>
+    public static bool HasStalledTooLong(BatchWait wait, IEnumerable<int> awaited, long limitMs)
+    {
+        if (wait.StalledMs < limitMs) return false;
+        // A shard that was not asked in this round may have a reason.
+        return awaited.All(wait.Responses.ContainsKey);
+    }
 
     /// <summary>Returns how long the verdict <see cref="WaitVerdict.WaitUpToLimit"/> may last.</summary>
     /// <param name="mayBeCatchingUp">True if a takeover, an outage or a backlog may explain the silence.</param>

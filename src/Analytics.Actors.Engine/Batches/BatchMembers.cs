@@ -65,7 +65,8 @@ internal struct BatchMembers
             indexes?[station] = expectedCount;
         }
 
-        return ref members![expectedCount++];
+        expectedCount++;
+        return ref members![expectedCount - 1];
     }
 
     /// <summary>Sets the numbers of a member's announcements and outcomes.</summary>
@@ -76,7 +77,7 @@ internal struct BatchMembers
         member.Announced = announced;
         member.Reported = reported;
         Tally(member, 1);
-        Invariant.Require(0 <= Awaited && Awaited <= Unsettled && Unsettled <= Count);
+        CheckCounts();
     }
 
     /// <summary>Keeps only the expected members that match.</summary>
@@ -86,8 +87,15 @@ internal struct BatchMembers
         for (var index = 0; index < Count; index++)
         {
             var member = members![index];
-            if (index < expectedCount && matches(member)) members[kept++] = member;
-            else Tally(member, -1);
+            var isKept = index < expectedCount && matches(member);
+            if (!isKept)
+            {
+                Tally(member, -1);
+                continue;
+            }
+
+            members[kept] = member;
+            kept++;
         }
 
         members = kept == 0 ? null : members![..kept];
@@ -95,7 +103,7 @@ internal struct BatchMembers
         Count = kept;
         expectedCount = kept;
         if (kept > UnindexedMax) BuildIndex();
-        Invariant.Require(0 <= Awaited && Awaited <= Unsettled && Unsettled <= Count);
+        CheckCounts();
     }
 
     // Returns the station's position, which is new if the station has none.
@@ -105,7 +113,15 @@ internal struct BatchMembers
         if (Count == (members?.Length ?? 0)) Reserve(Math.Max(1, 2 * Count));
         members![Count] = new BatchMember(station);
         indexes?.Add(station, Count);
-        return Count++;
+        Count++;
+        return Count - 1;
+    }
+
+    private readonly void CheckCounts()
+    {
+        Invariant.Require(Awaited >= 0);
+        Invariant.Require(Awaited <= Unsettled);
+        Invariant.Require(Unsettled <= Count);
     }
 
     private void Tally(in BatchMember member, int step)

@@ -178,7 +178,13 @@ internal sealed class BatchRegister(
     }
 
     /// <summary>Returns the batch whose timer has been due for the longest time, or null. The caller must end the batch or move its timer.</summary>
-    public Batch? FindDue(long nowMs) => timers.FirstDue(nowMs) is { } key ? Find(key) : null;
+    public Batch? FindDue(long nowMs)
+    {
+        if (timers.FirstDue(nowMs) is not { } key) return null;
+        var batch = Find(key);
+        Invariant.Require(batch is not null);
+        return batch;
+    }
 
     /// <summary>Handles the timer of a batch that has no outcomes to wait for, because it is not open or its module was removed.</summary>
     public void FireTimer(Batch batch, ModuleConfiguration? module, long nowMs)
@@ -279,7 +285,9 @@ internal sealed class BatchRegister(
     private void OnManifestTimeout(Batch batch, ModuleConfiguration? module, long nowMs)
     {
         var mayGetManifest = batch.IsWindow || isAhead(batch.Opening.Source, batch.Opening.Offset);
-        if (batch.DeadlineMs == 0 || mayGetManifest)
+        // An earlier release stored no time for a held batch.
+        var hasNotWaited = batch.DeadlineMs == 0;
+        if (hasNotWaited || mayGetManifest)
         {
             Hold(batch, nowMs);
             return;
@@ -382,10 +390,9 @@ internal sealed class BatchRegister(
     public void End(Batch batch, ModuleConfiguration? module, SplitCause? cause, long nowMs, string station = "")
     {
         var results = module is null ? 0 : batch.Finish(module, outputs, handlers, nowMs);
-        outputs.Raise(cause is { } why
-            ? new BatchTimedOut(outputs.Shard, batch.Key.Module, batch.Key.BatchId, batch.ExpectedCount, results, why, station)
-            : new BatchCompleted(
-                outputs.Shard, batch.Key.Module, batch.Key.BatchId, batch.ExpectedCount, results, batch is { HasAllOutcomes: true, Revision: <= 1 }));
+        var isWhole = batch.HasAllOutcomes && batch.Revision <= 1;
+        if (cause is { } why) outputs.Raise(new BatchTimedOut(outputs.Shard, batch.Key.Module, batch.Key.BatchId, batch.ExpectedCount, results, why, station));
+        else outputs.Raise(new BatchCompleted(outputs.Shard, batch.Key.Module, batch.Key.BatchId, batch.ExpectedCount, results, isWhole));
         if (module is null || !batch.IsAwaited(nowMs))
         {
             Remove(batch);
@@ -524,7 +531,9 @@ internal sealed class BatchRegister(
     private WindowClock ClockOf(string module, string topic)
     {
         var key = $"{module}{EntityState.KeySeparator}{topic}";
-        if (!clocks.TryGetValue(key, out var clock)) clocks.Add(key, clock = new WindowClock(module, topic));
+        if (clocks.TryGetValue(key, out var known)) return known;
+        var clock = new WindowClock(module, topic);
+        clocks.Add(key, clock);
         return clock;
     }
 }

@@ -39,6 +39,8 @@ internal struct BatchRows
     {
         var byKind = rows.ToLookup(row => BatchOf(row.Key).IsDelta);
         var deltas = byKind[true].OrderBy(row => NumberOf(row.Key)).ToLookup(row => BatchOf(row.Key).Batch, row => row.State!);
+        var deltasWithoutBase = deltas.Select(ofBatch => ofBatch.Key).Except(byKind[false].Select(row => row.Key));
+        Invariant.Require(!deltasWithoutBase.Any());
         return byKind[false].Select(row => Load(row.State!, [.. deltas[row.Key]]));
     }
 
@@ -170,6 +172,21 @@ internal struct BatchRows
 }
 
 /// <summary>The values with which a new owner resumes a batch. <see cref="Batch"/> describes them.</summary>
-internal readonly record struct SavedBatch(
-    BatchPhase Phase, BatchMembers Members, int ExpectedCount, long ResultBytes, long OpenedMs, long DeadlineMs, long EndedMs, long RetainedUntilMs,
-    int Revision, long RevisionDueMs, bool IsReprocessed, long RecordMs, long SlowestMs, long? PipelineVersion, BatchRows Rows);
+internal readonly struct SavedBatch
+{
+    public required BatchPhase Phase { get; init; }
+    public required BatchMembers Members { get; init; }
+    public required BatchRows Rows { get; init; }
+    public required int ExpectedCount { get; init; }
+    public required long ResultBytes { get; init; }
+    public required long OpenedMs { get; init; }
+    public required long DeadlineMs { get; init; }
+    public required long EndedMs { get; init; }
+    public required long RetainedUntilMs { get; init; }
+    public required int Revision { get; init; }
+    public required long RevisionDueMs { get; init; }
+    public required bool IsReprocessed { get; init; }
+    public required long RecordMs { get; init; }
+    public required long SlowestMs { get; init; }
+    public required long? PipelineVersion { get; init; }
+}

@@ -43,13 +43,16 @@ internal sealed class BatchTimers
             unordered.Clear();
         }
 
-        return ordered.Count > 0 && ordered.Min is var first && first.DueMs <= nowMs ? first.Key : null;
+        if (ordered.Count == 0) return null;
+        var first = ordered.Min;
+        return first.DueMs <= nowMs ? first.Key : null;
     }
 
     private void RemoveUnordered(Batch batch)
     {
         var last = unordered[^1];
-        unordered[last.TimerIndex = batch.TimerIndex] = last;
+        last.TimerIndex = batch.TimerIndex;
+        unordered[last.TimerIndex] = last;
         unordered.RemoveAt(unordered.Count - 1);
         batch.TimerIndex = -1;
     }

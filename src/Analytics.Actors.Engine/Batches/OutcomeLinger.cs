@@ -56,8 +56,9 @@ internal sealed class OutcomeLinger(ShardSettings settings, ShardOutputs outputs
         {
             if (!batches.TryGetValue(key, out var calls) || calls.Pending > 0) continue;
             batches.Remove(key);
+            var commitsInTime = outputs.CommitDueMs <= calls.ClosesMs;
             // All changed shards join a commit, so this shard can request it for the others.
-            if (!(outputs.CommitDueMs <= calls.ClosesMs) && AwaitsOnlyCommit(executor, key)) outputs.CommitBy(calls.ClosesMs);
+            if (!commitsInTime && AwaitsOnlyCommit(executor, key)) outputs.CommitBy(calls.ClosesMs);
         }
 
         drained.Clear();

@@ -22,8 +22,9 @@ internal sealed class RefusedOutputs(ShardOutputs outputs, BatchRegister batches
     /// </summary>
     public void Replace(TopicPartition destination, long sequence, string why, bool isTooLarge, long nowMs)
     {
+        if (outputs.Outbox.Refused(destination, sequence) is not { } entry) return;
         // A dead letter that the dead letter topic rejects is still in the store.
-        if (outputs.Outbox.Refused(destination, sequence) is not { } entry || destination.Topic == outputs.Settings.DeadLetterTopic) return;
+        if (destination.Topic == outputs.Settings.DeadLetterTopic) return;
         var (code, bytes) = ("output-refused", entry.Value);
         if (isTooLarge && BatchUpload.Of(entry) is { } upload)
         {
@@ -63,9 +64,7 @@ internal sealed class RefusedOutputs(ShardOutputs outputs, BatchRegister batches
         // Only the brokers know whether a result fits, so a result fails only after they have rejected it alone.
         var bytesMax = divider.CanShrink ? outputs.Settings.UploadBytesMax(upload.Topic) : 0;
         var batch = upload.Revision.IsRecomputed ? null : batches.Finished.GetValueOrDefault(new BatchKey(divider.Module, upload.BatchId));
-        var key = KeyValuePair.Create(Header.Batch, upload.BatchId);
-        if (outputs.Outbox.PendingFor(destination.Equals).Where(entry => entry.Headers.Contains(key)).Select(BatchUpload.Of)
-            .LastOrDefault(other => other is { Revision.IsRecomputed: false }) is { } later && !upload.Revision.IsRecomputed)
+        if (LaterUploadOf(upload, destination) is { } later)
         {
             // The parts must follow the later revisions. In a window, they would then replace the newer results of their stations.
             if (outputs.Settings.Pipeline.Modules.GetValueOrDefault(divider.Module)?.Batch.Kind != BatchKind.Record) return false;
@@ -73,11 +72,27 @@ internal sealed class RefusedOutputs(ShardOutputs outputs, BatchRegister batches
             if (UploadDivider.Read(later.Value) is { } newer) divider.Follow(newer);
         }
 
-        var (size, knownMax) = (upload.Value.Length, outputs.Settings.UncompressedBytesMax(upload.Topic));
-        // If the known limit does not explain the rejection, each further rejection halves the size, down to a single result.
-        var partBytes = size > knownMax ? knownMax : size > ShardSettings.BrokerDefaultBytes ? ShardSettings.BrokerDefaultBytes : size / 2;
-        var (_, revision) = upload.SendParts(divider, partBytes, bytesMax, outputs, nowMs);
+        var (_, revision) = upload.SendParts(divider, PartBytesOf(upload), bytesMax, outputs, nowMs);
         if (batch is not null) batches.SetRevision(batch, revision);
         return true;
+    }
+
+    // Returns the last live upload of the same batch that still waits in the outbox.
+    private BatchUpload? LaterUploadOf(in BatchUpload upload, TopicPartition destination)
+    {
+        if (upload.Revision.IsRecomputed) return null;
+        var header = KeyValuePair.Create(Header.Batch, upload.BatchId);
+        var ofBatch = outputs.Outbox.PendingFor(destination.Equals).Where(entry => entry.Headers.Contains(header));
+        return ofBatch.Select(BatchUpload.Of).LastOrDefault(other => other is { Revision.IsRecomputed: false });
+    }
+
+    // If the known limit does not explain the rejection, each further rejection halves the size, down to a single result.
+    private int PartBytesOf(in BatchUpload upload)
+    {
+        var size = upload.Value.Length;
+        var knownMax = outputs.Settings.UncompressedBytesMax(upload.Topic);
+        if (size > knownMax) return knownMax;
+        if (size > ShardSettings.BrokerDefaultBytes) return ShardSettings.BrokerDefaultBytes;
+        return size / 2;
     }
 }

@@ -110,7 +110,7 @@ internal sealed class BatchHandlers : IBatchHandlers, IShardTimers
 
     /// <summary>
     /// Restores the calls that a takeover has read. Calls whose handler was removed end now, so that no later upload overtakes them. The
-    /// other calls start with <see cref="TimePassed"/>.
+    /// other calls start with <see cref="StartDue"/>.
     /// </summary>
     public void Restore(IEnumerable<EntityState> entities, long nowMs)
     {
@@ -118,7 +118,9 @@ internal sealed class BatchHandlers : IBatchHandlers, IShardTimers
             Enqueue(call, nowMs);
     }
 
-    public void TimePassed(long nowMs)
+    void IShardTimers.TimePassed(long nowMs) => StartDue(nowMs);
+
+    public void StartDue(long nowMs)
     {
         foreach (var queue in queues) queue.Start(nowMs);
     }
@@ -137,7 +139,7 @@ internal sealed class BatchHandlers : IBatchHandlers, IShardTimers
 
     public void TakeChanged(List<EntityState> entities) => rows.TakeChanged(entities);
 
-    /// <summary>Lets the calls that the checkpoint has stored start with the next <see cref="TimePassed"/>.</summary>
+    /// <summary>Lets the calls that the checkpoint has stored start with the next <see cref="StartDue"/>.</summary>
     public void Committed() => rows.Committed();
 
     private long Add(HandlerCallState state, long nowMs)

@@ -301,7 +301,7 @@ internal sealed class NodeCore
             else
             {
                 slot.Shard!.Committed(number);
-                slot.Shard.Handlers.TimePassed(nowMs);
+                slot.Shard.Handlers.StartDue(nowMs);
                 // If crash recovery was incomplete, the final checkpoint did not record a graceful release, so the next owner also uses
                 // write-ahead attempts.
                 if (slot.IsEnding) Released(slot, nowMs, effects);

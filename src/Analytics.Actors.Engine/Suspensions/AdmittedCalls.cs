@@ -92,8 +92,7 @@ internal sealed class AdmittedCalls(ISupervisorHost host)
         host.Cancel(canceled);
         foreach (var call in canceled)
         {
-            // The host may already have returned the call.
-            if (Remove(call) is null) continue;
+            Remove(call);
             Post(new Failure(call, CallOutcome.Deferred, Releases: true, StartedMs: 0));
         }
     }

@@ -99,13 +99,12 @@ internal sealed class OverdueBatches(
         batch.Wait ??= NewWait(batch, nowMs);
         var wait = batch.Wait;
         var (verdict, shard) = Judge(batch, module);
-        var hasReason = verdict == WaitVerdict.Wait || awaitsRecords;
-        wait.CountRound(isStalled: !hasReason && !BatchEndRule.IsBeforeDeadline(batch));
+        wait.CountRound(BatchEndRule.IsStalled(batch, verdict, awaitsRecords));
         if (awaitsRecords) wait.Reason = (outputs.Shard.Value, unread);
         else if (wait.Responses.TryGetValue(shard, out var status)) wait.Reason = (shard, status ?? silent);
 
         var limitMs = BatchEndRule.StallLimitMs(module.Batch, MayBeCatchingUp(batch, module, nowMs));
-        if (wait.StalledMs >= limitMs && HasAskedAll(batch))
+        if (BatchEndRule.HasStalledTooLong(wait, OutstandingOf(batch).Keys, limitMs))
         {
             GiveUp(batch, module, shard, nowMs);
             return;
@@ -138,8 +137,6 @@ internal sealed class OverdueBatches(
 
         return found;
     }
-
-    private bool HasAskedAll(Batch batch) => OutstandingOf(batch).Keys.All(batch.Wait!.Responses.ContainsKey);
 
     private bool MayBeCatchingUp(Batch batch, ModuleConfiguration module, long nowMs)
     {

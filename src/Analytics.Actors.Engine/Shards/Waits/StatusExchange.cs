@@ -19,6 +19,8 @@ internal sealed class StatusExchange(ShardId own, OutcomeStatuses statuses, Shar
     private readonly Dictionary<int, ShardMessage> filling = [];
     private readonly List<ShardMessage> outgoing = [];
     private long pausedUntilMs;
+
+    // An outdated shard does not update these numbers, but it no longer responds either.
     private (long Taken, long Committed) checkpoints = (committedNumber, committedNumber);
 
     public long? NextDueMs => requests.Count > 0 && statuses.IsReady ? pausedUntilMs : null;

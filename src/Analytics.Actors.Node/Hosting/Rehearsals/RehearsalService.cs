@@ -70,9 +70,10 @@ internal sealed class RehearsalService(NodeContext node, SupervisedPool? pool)
         await using var before = new RehearsedVersion(node, earlier, isRunning: false);
         await using var after = new RehearsedVersion(node, pipeline, isRunning: true);
         var problems = await Task.WhenAll(before.LoadAsync(modules, false, cancellation), after.LoadAsync(modules, false, cancellation)).ConfigureAwait(false);
+        var (earlierProblems, liveProblems) = (problems[0], problems[1]);
         // If the live code has loaded, a copy that does not load shows only that the machine has no room for it.
-        problems[1].RemoveAll(one => node.Modules.All.GetValueOrDefault(one.Module) is MissingModule or PythonModule { Workers.Status.Failure: not null });
-        if (problems.SelectMany(found => found).FirstOrDefault() is ({ } name, var problem)) throw new ModuleLoadException($"module {name}: {problem}");
+        List<CodeProblem> obstacles = [.. earlierProblems, .. liveProblems.Where(found => !IsUnloadableLive(found.Module))];
+        if (obstacles is [var (name, problem), ..]) throw new ModuleLoadException($"module {name}: {problem}");
         var calls = failed.ToLookup(call => call.Input.Station);
         var stations = new StoredStations(node.Dependencies.Store, node.Options, pipeline);
         var rehearsal = new Rehearsal(before, after, modules, TimeProvider.System) { HasLiveFailures = true, MustYield = HasWaitingCalls };
@@ -85,6 +86,9 @@ internal sealed class RehearsalService(NodeContext node, SupervisedPool? pool)
             return stored.ConvertAll(station => station with { FailedCall = calls[station.Id].First() });
         }
     }
+
+    private bool IsUnloadableLive(string module) =>
+        node.Modules.All.GetValueOrDefault(module) is MissingModule or PythonModule { Workers.Status.Failure: not null };
 
     private bool HasWaitingCalls() => pool?.Pool.Load.Values.Any(load => load.Waiting > 0) == true;
 

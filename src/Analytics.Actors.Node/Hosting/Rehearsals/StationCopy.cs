@@ -60,9 +60,9 @@ internal sealed class StationCopy
 
         var (span, entries) = OldestSpanOf(module);
         CapturedTopic[] topics = [.. module.Topics.Select(topic => Capture(topic, entries.GetValueOrDefault(topic, windows[topic])))];
-        var hasTimer = span is not null || module.IntervalMs is not null;
+        var needsNoTrigger = span is not null || module.IntervalMs is not null;
         var hasTrigger = Array.Exists(topics, topic => IsFresh(topic) && pipeline.Triggers(topic.Topic, module));
-        if (!hasTimer && !hasTrigger) return null;
+        if (!needsNoTrigger && !hasTrigger) return null;
         var missing = topics.Count(topic => topic.Status == TopicStatus.Missing && module.RequiredTopics.Contains(topic.Topic));
         var isReady = module.IsCompleteWithout(missing) || module.OnIncomplete == IncompletePolicy.Call;
         if (!isReady) return null;
