@@ -15,8 +15,6 @@ partial class CheckpointStore
     public ValueTask<Deployment> ReadDeploymentAsync(CancellationToken cancellation) =>
         QueryAsync(session => DeploymentQueries.ReadAsync(session, long.MaxValue), cancellation);
 
-    /// <summary>Returns the nodes that may be running a release without deployed code.</summary>
-
     /// <summary>Returns the trials that have not ended by the store's clock.</summary>
     public ValueTask<List<CodeTrial>> ReadTrialsAsync(CancellationToken cancellation) => QueryAsync(DeploymentQueries.ReadTrialsAsync, cancellation);
 

@@ -13,11 +13,14 @@ internal sealed class EarlierNodes
     /// <summary>The time for which a silent node is watched before it counts as stopped.</summary>
     public const long SilenceMs = 15_000;
 
-    /// <summary>A node that has been silent for this long is not watched.</summary>
+    /// <summary>A node that has been silent for this long is declared down without being watched.</summary>
     public const long GoneAfterMs = 60 * 60 * 1_000;
 
     /// <summary>After a longer pause between two checks, the database may have been unreachable.</summary>
-    public const long CheckPauseMaxMs = 5_000;
+    public const long CheckPauseMaxMs = 10_000;
+
+    /// <summary>Who has declared a node down, as the cluster's events name it.</summary>
+    public const string Author = "upgrade";
 
     private static readonly string IsExpected = $"state IN ({(int)NodeState.Starting}, {(int)NodeState.Running}, {(int)NodeState.Leaving})";
 
@@ -30,7 +33,7 @@ internal sealed class EarlierNodes
     {
         if (version < Migrations.ClusterNodes) return;
         var supportedSchema = version < Migrations.ChangeLog ? "0" : "supported_schema";
-        var isEarlier = $"{supportedSchema} < {Migrations.OldestPeer} AND {IsExpected} AND {session.NowMs} - seen_ms <= {GoneAfterMs}";
+        var isEarlier = $"{supportedSchema} < {Migrations.OldestPeer} AND {IsExpected}";
         var nodes = await session.ReadAsync(
             $"SELECT node, seen_ms, {session.NowMs} FROM cluster_node WHERE {isEarlier} ORDER BY node",
             row => (Name: row.Text(0), SeenMs: row.Integer(1), NowMs: row.Integer(2))).ConfigureAwait(false);
@@ -39,9 +42,10 @@ internal sealed class EarlierNodes
         var running = nodes.Where(node => MayBeRunning(node.SeenMs, node.NowMs)).Select(node => node.Name).ToList();
         if (running.Count > 0) throw StoreChecks.EarlierNodesRun(session.Location, running);
 
-        // A node that is only paused stops when it reads its row.
-        var declareDown = session.Each($"UPDATE cluster_node SET state = {(int)NodeState.Down} WHERE node = $1");
-        foreach (var node in nodes) declareDown.Add(node.Name);
+        // A node that is only paused stops when it reads its row. The condition spares a successor that has just registered with the same id.
+        var declared = await session.ReadAsync(
+            $"UPDATE cluster_node SET state = {(int)NodeState.Down} WHERE {isEarlier} RETURNING node", row => row.Text(0)).ConfigureAwait(false);
+        NodeQueries.Append(session, declared.ConvertAll(node => new ClusterEvent("down", node, null, null, Author, "its release is older than 0.9")));
     }
 
     /// <summary>Records a check, and judges a node by its last heartbeat. Both times come from the database's clock.</summary>
@@ -50,6 +54,7 @@ internal sealed class EarlierNodes
         var wasInterrupted = Math.Abs(nowMs - checkedMs) > CheckPauseMaxMs;
         if (wasInterrupted) watchedSinceMs = nowMs;
         checkedMs = nowMs;
+        if (nowMs - seenMs > GoneAfterMs) return false;
         var watchedSilenceMs = nowMs - Math.Max(seenMs, watchedSinceMs);
         return watchedSilenceMs < SilenceMs;
     }

@@ -7,8 +7,8 @@ namespace Analytics.Actors.Charging.Chargers;
 
 /// <summary>
 /// Gives segments to the transactions that release 978e3610 has stored. That release sent registers to the grid on the scale of the
-/// transaction's start, so the corrected register continues them. During a rolling upgrade, such a node can also change a state that
-/// already has segments.
+/// transaction's start, so the corrected register continues them. During a rolling upgrade to 0.9 or earlier, such a node may also have changed
+/// a state that already had segments.
 /// </summary>
 internal static class ChargerUpgrade
 {

@@ -76,7 +76,7 @@ internal sealed class Resharder(NodeOptions options, Func<NodeDependencies> crea
     private async Task<Core.Pipeline.PipelineConfiguration> AlignAsync(
         int before, int shards, Action<string> requireTime, Action<string> report, CancellationToken stop)
     {
-        // The temporary node runs alone. No other node may discover it, and it waits for no other node.
+        // The temporary node runs alone. No other node may discover it, and it joins no cluster.
         var alone = options with
         {
             NodeId = NodeId, Shards = before, Roles = NodeRoles.All, Advertise = null,

@@ -55,8 +55,31 @@ public sealed class EarlierNodesTests(PostgreSqlServer server) : IClassFixture<P
 
         await Waiting.UntilAsync(() => TryOpenAsync(released, store), () => Task.FromResult("the store opens"));
 
-        var nodes = await ((IClusterStore)store).ReadNodesAsync(default);
-        nodes.ShouldHaveSingleItem().Entry.State.ShouldBe(NodeState.Down);
+        await ShouldBeDeclaredDownAsync((IClusterStore)store);
+    }
+
+    // Its machine may only have been paused, and it must not join the new nodes when it resumes.
+    [Theory]
+    [InlineData("9b3b363-killed.sql.gz")]
+    [InlineData("cb597572-killed.db.gz")]
+    public async Task A_node_that_has_been_silent_for_hours_is_declared_down_at_once(string name)
+    {
+        using var released = new ReleasedStore(name, server);
+        released.NodesSeen(DateTimeOffset.UtcNow.AddHours(-2));
+        await using var store = released.Connect();
+
+        (await TryOpenAsync(released, store)).ShouldBeTrue();
+
+        await ShouldBeDeclaredDownAsync((IClusterStore)store);
+    }
+
+    private static async Task ShouldBeDeclaredDownAsync(IClusterStore store)
+    {
+        var nodes = await store.ReadNodesAsync(default);
+        nodes.ShouldNotBeEmpty();
+        nodes.ShouldAllBe(node => node.Entry.State == NodeState.Down);
+        var events = await store.ReadEventsAsync(null, nodes.Count, default);
+        events.Select(stored => (stored.Event.Kind, stored.Event.By)).ShouldAllBe(one => one.Kind == "down" && one.By == EarlierNodes.Author);
     }
 
     private static long FirstStoppedMs(EarlierNodes nodes, long seenMs, long fromMs) =>

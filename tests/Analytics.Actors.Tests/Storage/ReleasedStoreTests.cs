@@ -81,6 +81,11 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
         left.Remove("schema_version");
         left.Values.Sum(rows => rows.Count).ShouldBeGreaterThan(250);
 
+        // The upgrade declares the killed nodes of a release before 0.9 down.
+        const int State = 6;
+        foreach (var node in left["cluster_node"].Where(row => schema < Migrations.OldestPeer && (NodeState)Number(row[State]) == NodeState.Running))
+            node[State] = (long)NodeState.Down;
+
         const string Superseded = "SELECT node, superseded FROM cluster_node";
         var superseded = released.Rows(Superseded);
 
@@ -319,7 +324,8 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
             "seen") + (knowsMembers
                 ? $" | {Line(node.Member.Protocol, node.Member.Address, node.Member.Certificate, node.Member.Cluster, node.Member.HasBrokers ? 1 : 0, "")}"
                 : ""))];
-        tables["cluster_event"] = [.. (await cluster.ReadEventsAsync(0, int.MaxValue, default)).Select(stored => Line(
+        var events = await cluster.ReadEventsAsync(0, int.MaxValue, default);
+        tables["cluster_event"] = [.. events.Where(stored => stored.Event.By != EarlierNodes.Author).Select(stored => Line(
             stored.Number, stored.AtMs, stored.Event.Kind, stored.Event.Node, stored.Event.Shard?.Value, stored.Event.DurationMs, stored.Event.By,
             stored.Event.Detail))];
 
