@@ -173,7 +173,7 @@ run_timing() {
 
 publish_release() { step published-release "self-contained build of the last release" tests/build-release.sh --published; }
 print_figures() {
-  printf '%-62s%12s%12s%7s  %s\n' figure 'last release' 'this version' ratio goal
+  printf '%-62s%14s%14s%7s  %s\n' figure 'last release' 'this version' ratio goal
   sort "$ANALYTICS_TEST_FIGURES"
 }
 run_performance() {

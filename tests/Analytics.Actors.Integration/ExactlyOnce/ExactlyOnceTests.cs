@@ -202,7 +202,7 @@ public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer dat
             var (killed, records) = (Stopwatch.StartNew(), feed.Count);
             var node = cluster.StartNode("node-1", more: setting);
             // The feed counts a record only after its acknowledgement, so a few more uploads can precede the kill.
-            await cluster.UploadedAsync(records + 20, Limit);
+            await Wait.UntilAsync(() => DistinctUploads() >= records + 20, Limit, cluster.State);
             seconds[setting].Add(killed.Elapsed.TotalSeconds);
             await node.StopAsync();
         }
@@ -210,6 +210,9 @@ public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer dat
         var (on, off) = (seconds[On].Order().ElementAt(2), seconds[Off].Order().ElementAt(2));
         output.WriteLine($"median from a kill until new uploads: {on:0.00} s with the option, {off:0.00} s without");
         (on - off).ShouldBeLessThanOrEqualTo(2);
+
+        // Without the option, each crash repeats some uploads.
+        int DistinctUploads() => cluster.Reader.Records.Where(record => record.Topic == Cluster.Guidance).DistinctBy(record => record.Origin).Count();
     }
 
     private Task<Cluster> StartAsync() => Cluster.StartOnAsync(kafka.Server, settings: [On, $"store.url={database.NewSchema()}"]);

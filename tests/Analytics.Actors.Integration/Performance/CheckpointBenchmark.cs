@@ -1,4 +1,5 @@
 using System.Globalization;
+using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Tests;
 using Xunit.Abstractions;
@@ -16,20 +17,32 @@ public class CheckpointBenchmark(ITestOutputHelper output)
     [InlineData("PostgreSQL")]
     public Task Commits(string database) => Comparison.RunAsync(output, async build =>
     {
-        using var node = await ProgramNode.StartAsync(build.Program, Meters.Pipeline, isPostgreSql: database == "PostgreSQL", "checkpoint.deferMs=0");
+        using var node = await ProgramNode.StartAsync(
+            build.Program, Meters.Pipeline, isPostgreSql: database == "PostgreSQL", "checkpoint.deferMs=0", "checkpoint.idleMs=100");
         using var producer = new SourceProducer(node.Bootstrap, ProgramNode.Partitions);
+        using var store = node.OpenStore();
         var stations = Enumerable.Range(0, Stations).ToArray();
-        foreach (var chunk in stations.Chunk(StationsPerRecord)) await Meters.ChangeAsync(node, producer, chunk);
+        foreach (var chunk in stations.Chunk(StationsPerRecord)) await StoreAsync(chunk);
         var random = TestSeed.Random(1);
 
         var large = await MeasureAsync(StationsPerRecord);
         var small = await MeasureAsync(1);
-        await node.StopAsync();
         return
         [
             new Figure($"checkpoints: {database}, changed rows per second of commits", Records * StationsPerRecord / large.Seconds),
             new Figure($"checkpoints: {database}, commit of one row, ms", 1_000 * small.Seconds / small.Count),
         ];
+
+        // One record at a time, so that no commit combines the changes of two records.
+        async Task StoreAsync(int[] changed)
+        {
+            var record = await Meters.ChangeAsync(node, producer, changed);
+            var shards = changed.Select(station => Murmur2.Partition(Meters.IdOf(station), ProgramNode.Shards)).ToHashSet();
+            using var query = store.CreateCommand();
+            query.CommandText = $"SELECT count(*) FROM position WHERE topic = '{record.Topic}' AND partition = {record.Partition} "
+                + $"AND next_offset > {record.Offset} AND shard IN ({string.Join(", ", shards)})";
+            await node.UntilAsync(async () => (long)(await query.ExecuteScalarAsync())! == shards.Count);
+        }
 
         async Task<(double Seconds, double Count)> MeasureAsync(int changed)
         {
@@ -37,7 +50,7 @@ public class CheckpointBenchmark(ITestOutputHelper output)
             for (var record = 0; record < Records; record++)
             {
                 random.Shuffle(stations);
-                await Meters.ChangeAsync(node, producer, stations[..changed]);
+                await StoreAsync(stations[..changed]);
             }
 
             var after = await CommitsAsync(node);

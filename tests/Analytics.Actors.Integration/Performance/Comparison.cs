@@ -49,7 +49,7 @@ internal static class Comparison
     private static string Row(List<Figure> current, List<Figure> previous)
     {
         var (now, before) = (MedianOf(current), MedianOf(previous));
-        return string.Create(CultureInfo.InvariantCulture, $"{current[0].Name,-62}{before,12:#,0.0}{now,12:#,0.0}{now / before,7:0.00}  {current[0].Goal}");
+        return string.Create(CultureInfo.InvariantCulture, $"{current[0].Name,-62}{before,14:#,0.0}{now,14:#,0.0}{now / before,7:0.00}  {current[0].Goal}");
     }
 
     private static double? MedianOf(List<Figure> runs) => runs.Count == 0 ? null : runs.Select(figure => figure.Value).Order().ElementAt(runs.Count / 2);

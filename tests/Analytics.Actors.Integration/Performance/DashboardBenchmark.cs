@@ -16,7 +16,7 @@ public sealed class DashboardBenchmark(Browser browser, ITestOutputHelper output
     [BrowserFact]
     public Task A_hundred_thousand_stations() => Comparison.RunAsync(output, async build =>
     {
-        using var node = await ProgramNode.StartAsync(build.Program, Meters.Pipeline, settings: "checkpoint.deferMs=0");
+        using var node = await ProgramNode.StartAsync(build.Program, Meters.Pipeline);
         using var producer = new SourceProducer(node.Bootstrap, ProgramNode.Partitions);
         foreach (var chunk in Enumerable.Range(0, Stations).Chunk(5_000)) await Meters.ChangeAsync(node, producer, chunk);
 

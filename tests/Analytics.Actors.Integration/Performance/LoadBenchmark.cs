@@ -15,7 +15,8 @@ public class LoadBenchmark(ITestOutputHelper output)
         [
             new Figure("load: best ten seconds, records/s", result.BestRate, "> 4,900"),
             new Figure("load: peak memory, MB", result.Peak, "< 370"),
-            new Figure("load: memory at rest, MB", result.AtRest[^1]),
+            new Figure("load: memory at rest after 20 s, MB", result.AtRest[0]),
+            new Figure("load: memory at rest after 60 s, MB", result.AtRest[1]),
         ];
     });
 }

@@ -10,11 +10,13 @@ internal static class Meters
 
     public static string IdOf(int station) => $"S{station:D6}";
 
-    /// <summary>Sends one record that changes these stations, and waits until the node has stored its position.</summary>
-    public static async Task ChangeAsync(ProgramNode node, SourceProducer producer, IReadOnlyCollection<int> stations)
+    /// <summary>Sends one record that changes these stations, and waits until the node has applied it.</summary>
+    public static async Task<Acknowledged> ChangeAsync(ProgramNode node, SourceProducer producer, IReadOnlyCollection<int> stations)
     {
         var applied = await node.AppliedAsync();
-        await producer.SendAsync("METERS", null, JsonSerializer.Serialize(stations.Select(number => new { stationId = IdOf(number), value = applied })));
-        await node.UntilAsync(async () => await node.AppliedAsync() == applied + stations.Count && await node.LagAsync() == 0);
+        var items = stations.Select(number => new { stationId = IdOf(number), value = applied });
+        var record = await producer.SendAsync("METERS", null, JsonSerializer.Serialize(items));
+        await node.UntilAsync(async () => await node.AppliedAsync() == applied + stations.Count);
+        return record;
     }
 }

@@ -1,13 +1,9 @@
-using System.Data.Common;
 using System.Text;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Integration.Support;
-using Analytics.Actors.Storage.PostgreSql;
 using Google.Protobuf;
-using Microsoft.Data.Sqlite;
-using Npgsql;
 
 namespace Analytics.Actors.Integration.Performance;
 
@@ -49,10 +45,7 @@ internal static class StoredFleet
     // The store classes of this version would migrate the store, and the previous release could then not open it.
     private static void Fill(ProgramNode node, Func<string, long, IEnumerable<EntityState>> rowsOf)
     {
-        using DbConnection connection = node.PostgreSql is { } address
-            ? new NpgsqlConnection(PostgreSqlAddress.Parse(address).Settings.ConnectionString + ";Pooling=false")
-            : new SqliteConnection($"Data Source={node.SqliteFile};Pooling=false");
-        connection.Open();
+        using var connection = node.OpenStore();
         using var transaction = connection.BeginTransaction();
         var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         foreach (var shard in Enumerable.Range(0, Chargers).Select(IdOf).GroupBy(charger => Murmur2.Partition(charger, ProgramNode.Shards)))

@@ -1,6 +1,10 @@
+using System.Data.Common;
 using System.Globalization;
 using System.Text.Json;
+using Analytics.Actors.Storage.PostgreSql;
 using Analytics.Actors.Tests;
+using Microsoft.Data.Sqlite;
+using Npgsql;
 
 namespace Analytics.Actors.Integration.Support;
 
@@ -88,6 +92,15 @@ internal sealed class ProgramNode : IDisposable
         (await Process.ExitAsync(Waiting.Timeout)).ShouldBe(0, Process.State());
     }
 
+    public DbConnection OpenStore()
+    {
+        DbConnection connection = PostgreSql is null
+            ? new SqliteConnection($"Data Source={SqliteFile};Pooling=false")
+            : new NpgsqlConnection(PostgreSqlAddress.Parse(PostgreSql).Settings.ConnectionString + ";Pooling=false");
+        connection.Open();
+        return connection;
+    }
+
     public Task UntilAsync(Func<Task<bool>> condition) => Wait.UntilAsync(condition, Waiting.Timeout, Process.State);
 
     public Task<string> MetricsAsync() => http!.GetStringAsync(metrics);
@@ -95,7 +108,7 @@ internal sealed class ProgramNode : IDisposable
     public async Task<JsonElement> GetAsync(string route, CancellationToken cancellation = default) =>
         JsonElement.Parse(await http!.GetStringAsync(new Uri(route, UriKind.Relative), cancellation));
 
-    /// <summary>Returns the number of records that follow the stored positions.</summary>
+    /// <summary>Returns the number of records that the node has not read.</summary>
     public async Task<long> LagAsync(CancellationToken cancellation = default) => (await GetAsync("/api/v1/sources", cancellation)).EnumerateArray()
         .Sum(source => source.GetProperty("lag") is { ValueKind: JsonValueKind.Number } value ? value.GetInt64() : 0);
 
