@@ -7,15 +7,18 @@ namespace Analytics.Actors.Integration;
 [Trait(Suite.Trait, Suite.Timing)]
 public class LoadTests(ITestOutputHelper output)
 {
-    // Five healthy runs grew by -11 to 17 MB. A run that leaked 1 MB per second grew by 60 MB.
+    // Until the second pause, the windows fill and the JIT compiler works. After it, a healthy run grows by about 10 MB per pause, and less later.
+    // A leak of 1 MB per second adds more than 40 MB.
     private const double GrowthMax = 35;
 
     [Fact]
     public async Task A_thousand_stations_at_five_thousand_records_per_second_leak_no_memory()
     {
-        var result = await LoadRun.RunAsync(program: null);
+        var result = await LoadRun.RunAsync(program: null, pauses: 3);
 
-        output.WriteLine($"{result.BestRate:0} records/s; memory: at most {result.Peak:0} MB, at rest {result.AtRest[0]:0} and {result.AtRest[1]:0} MB");
-        result.AtRest[1].ShouldBeLessThan(result.AtRest[0] + GrowthMax);
+        output.WriteLine($"{result.BestRate:0} records/s; memory: at most {result.Peak:0} MB, at rest {string.Join(", ", result.AtRest.Select(Whole))} MB");
+        result.AtRest[2].ShouldBeLessThan(result.AtRest[1] + GrowthMax);
+
+        static int Whole(double megabytes) => (int)megabytes;
     }
 }

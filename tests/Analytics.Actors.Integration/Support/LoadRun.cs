@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Kafka;
@@ -18,17 +19,17 @@ namespace Analytics.Actors.Integration.Support;
 /// <param name="AtRest">The memory in each pause.</param>
 internal sealed record LoadResult(double BestRate, double Peak, IReadOnlyList<double> AtRest);
 
-/// <summary>Sends 5,000 records per second for 1,000 stations for one minute, and checks that the node loses and duplicates nothing.</summary>
+/// <summary>Sends 5,000 records per second for 1,000 stations, and checks that the node loses and duplicates nothing.</summary>
 /// <remarks>While records flow, the memory of the process varies by tens of megabytes with garbage collection and machine load, which would hide a
-/// leak. The flow therefore pauses twice, after twenty seconds and after forty more. During each pause, the node compacts its heap and logs that.
+/// leak. The flow therefore pauses after twenty seconds, and then every forty seconds. During each pause, the node compacts its heap and logs that.
 /// evaluation_model and station_guidance are called every 20 s here instead of for every record. With the default pipeline, each order and each device
 /// record causes two or three uploads, and the run would measure the embedded broker.</remarks>
-internal sealed class LoadRun : IDisposable
+internal sealed partial class LoadRun : IDisposable
 {
     private const int Stations = 1_000, LagMax = 4_000, InFlightMax = 2_000;
     private const double Rate = 5_000, BestSeconds = 10;
     private static readonly TimeSpan LagAgeMax = TimeSpan.FromMilliseconds(700);
-    private static readonly TimeSpan[] Flows = [TimeSpan.FromSeconds(20), TimeSpan.FromSeconds(40)];
+    private static readonly TimeSpan FirstFlow = TimeSpan.FromSeconds(20), LaterFlow = TimeSpan.FromSeconds(40);
 
     private readonly ProgramNode node;
     private readonly DemoLedger ledger;
@@ -52,13 +53,13 @@ internal sealed class LoadRun : IDisposable
     }
 
     /// <param name="program">The program of the node, or null for the tested program.</param>
-    public static async Task<LoadResult> RunAsync(string? program)
+    public static async Task<LoadResult> RunAsync(string? program, int pauses)
     {
         using var node = await ProgramNode.StartAsync(program, Pipeline());
         using var run = new LoadRun(node);
-        foreach (var duration in Flows)
+        for (var pause = 0; pause < pauses; pause++)
         {
-            await run.FlowAsync(duration);
+            await run.FlowAsync(pause == 0 ? FirstFlow : LaterFlow);
             await run.RestAsync();
         }
 
@@ -68,6 +69,9 @@ internal sealed class LoadRun : IDisposable
     }
 
     public void Dispose() => producer.Dispose();
+
+    [GeneratedRegex(@"MemoryReturned: .* from (\d+) MB to (\d+) MB")]
+    private static partial Regex HeapChange();
 
     private static string Pipeline()
     {
@@ -153,7 +157,10 @@ internal sealed class LoadRun : IDisposable
         atRest.Add(node.ResidentMegabytes());
         pausedMs += DemoFeed.NowMs - fromMs;
 
-        int Compactions() => node.Process.Output.Split('\n').Count(line => line.Contains("MemoryReturned", StringComparison.Ordinal));
+        // After a large heap, the node first logs a background collection, which returns almost nothing. The compaction follows it.
+        int Compactions() => HeapChange().Matches(node.Process.Output).Count(change => SizeOf(change.Groups[2]) < 0.9 * SizeOf(change.Groups[1]));
+
+        static int SizeOf(Group megabytes) => int.Parse(megabytes.Value, CultureInfo.InvariantCulture);
     }
 
     private async Task VerifyAsync()
