@@ -19,17 +19,20 @@ namespace Analytics.Actors.Integration.Support;
 /// <param name="AtRest">The memory in each pause.</param>
 internal sealed record LoadResult(double BestRate, double Peak, IReadOnlyList<double> AtRest);
 
-/// <summary>Sends 5,000 records per second for 1,000 stations, and checks that the node loses and duplicates nothing.</summary>
+/// <summary>Sends 5,000 records per second, and checks that the node loses and duplicates nothing.</summary>
 /// <remarks>While records flow, the memory of the process varies by tens of megabytes with garbage collection and machine load, which would hide a
 /// leak. The flow therefore pauses after twenty seconds, and then every forty seconds. During each pause, the node compacts its heap and logs that.
 /// evaluation_model and station_guidance are called every 20 s here instead of for every record. With the default pipeline, each order and each device
 /// record causes two or three uploads, and the run would measure the embedded broker.</remarks>
 internal sealed partial class LoadRun : IDisposable
 {
-    private const int Stations = 1_000, LagMax = 4_000, InFlightMax = 2_000;
+    private const int LagMax = 4_000, InFlightMax = 2_000;
     private const double Rate = 5_000, BestSeconds = 10;
     private static readonly TimeSpan LagAgeMax = TimeSpan.FromMilliseconds(700);
     private static readonly TimeSpan FirstFlow = TimeSpan.FromSeconds(20), LaterFlow = TimeSpan.FromSeconds(40);
+
+    // The node waits 30 s between two collections.
+    private static readonly TimeSpan CompactionWait = TimeSpan.FromSeconds(45);
 
     private readonly ProgramNode node;
     private readonly DemoLedger ledger;
@@ -44,19 +47,19 @@ internal sealed partial class LoadRun : IDisposable
     private long acknowledged, pausedMs;
     private int nextPartition;
 
-    private LoadRun(ProgramNode node)
+    private LoadRun(ProgramNode node, int stations)
     {
         this.node = node;
         ledger = new DemoLedger(ConfigurationFile.ReadPipeline(node.PipelineFile).Configuration.ShouldNotBeNull(), ProgramNode.Shards);
-        fleet = new StationFleet(new FleetOptions { StartMs = DemoFeed.NowMs, Stations = Stations, RecordsPerSecond = Rate, RealtimePushEveryMs = 600_000 });
+        fleet = new StationFleet(new FleetOptions { StartMs = DemoFeed.NowMs, Stations = stations, RecordsPerSecond = Rate, RealtimePushEveryMs = 600_000 });
         producer = new PartitionProducer(KafkaClientOptions.ForEmbeddedBroker(node.Bootstrap));
     }
 
     /// <param name="program">The program of the node, or null for the tested program.</param>
-    public static async Task<LoadResult> RunAsync(string? program, int pauses)
+    public static async Task<LoadResult> RunAsync(string? program, int stations, int pauses)
     {
         using var node = await ProgramNode.StartAsync(program, Pipeline());
-        using var run = new LoadRun(node);
+        using var run = new LoadRun(node, stations);
         for (var pause = 0; pause < pauses; pause++)
         {
             await run.FlowAsync(pause == 0 ? FirstFlow : LaterFlow);
@@ -152,13 +155,17 @@ internal sealed partial class LoadRun : IDisposable
     private async Task RestAsync()
     {
         var fromMs = DemoFeed.NowMs;
-        var before = Compactions();
-        await Wait.UntilAsync(() => Compactions() > before, Waiting.Timeout, node.Process.State);
+        var before = Collections().Count;
+        await Wait.UntilAsync(() => Collections().Count > before, Waiting.Timeout, node.Process.State);
+        // For a large heap, the node first logs a background collection, which returns almost nothing. A compaction follows if enough is garbage.
+        var collected = Stopwatch.StartNew();
+        await Wait.UntilAsync(() => IsCompaction(Collections()[^1]) || collected.Elapsed > CompactionWait, Waiting.Timeout, node.Process.State);
         atRest.Add(node.ResidentMegabytes());
         pausedMs += DemoFeed.NowMs - fromMs;
 
-        // After a large heap, the node first logs a background collection, which returns almost nothing. The compaction follows it.
-        int Compactions() => HeapChange().Matches(node.Process.Output).Count(change => SizeOf(change.Groups[2]) < 0.9 * SizeOf(change.Groups[1]));
+        MatchCollection Collections() => HeapChange().Matches(node.Process.Output);
+
+        static bool IsCompaction(Match change) => SizeOf(change.Groups[2]) < 0.9 * SizeOf(change.Groups[1]);
 
         static int SizeOf(Group megabytes) => int.Parse(megabytes.Value, CultureInfo.InvariantCulture);
     }
