@@ -63,6 +63,7 @@ jobs:
         # The comparison also fails if the base is unknown, as after a forced push.
         run: >-
           git diff --quiet "$BASE" HEAD -- src/Analytics.Actors.Tool src/Analytics.Actors.Charging src/Analytics.Actors.Core/Charging
+          src/Analytics.Actors.Node/Offline src/Analytics.Actors.Engine/Forecasts cluster-config
           tests/Analytics.Actors.Tests/Tool || bash .ci/run --suite tools
       # The folder is empty unless a test has failed or was flaky.
       - uses: actions/upload-artifact@v4

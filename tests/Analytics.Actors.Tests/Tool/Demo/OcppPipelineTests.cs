@@ -12,7 +12,7 @@ using Analytics.Actors.Tool.Demo.Ocpp;
 namespace Analytics.Actors.Tests.Tool.Demo;
 
 /// <summary>Tests cluster-config/pipeline.ocpp.json, and keeps it in step with the default pipeline.</summary>
-[Trait("Suite", "tools")]
+[Trait("Tier", "Component")]
 public sealed class OcppPipelineTests
 {
     private static readonly Dictionary<string, OcppView> Views = new()
@@ -69,6 +69,7 @@ public sealed class OcppPipelineTests
     }
 
     [Fact]
+    [Trait("Tier", "Gate")]
     public async Task With_frames_alone_six_modules_are_called_with_complete_input_and_the_others_wait()
     {
         string[] expected = ["reliability", "load_prediction", "SOH_model", "evaluation_model", "station_guidance", "customer_mining"];
