@@ -168,10 +168,12 @@ run_timing() {
   build && publish || return
   with_default_runtime unit_tests Suite=timing "$one_at_a_time"
   with_default_runtime integration_tests Suite=timing "$one_at_a_time"
+  with_default_runtime repeat_timeouts
   return 0
 }
 
-publish_release() { step published-release "self-contained build of the last release" tests/build-release.sh --published; }
+published_release() { printenv ANALYTICS_TEST_PUBLISHED_RELEASE | grep . || tests/build-release.sh --published; }
+publish_release() { step published-release "self-contained build of the last release" published_release; }
 print_figures() {
   printf '%-62s%14s%14s%7s  %s\n' figure 'last release' 'this version' ratio goal
   sort "$ANALYTICS_TEST_FIGURES"
@@ -183,6 +185,7 @@ run_performance() {
   local -x ANALYTICS_TEST_FIGURES=$work/figures ANALYTICS_TEST_PUBLISHED_RELEASE
   ANALYTICS_TEST_PUBLISHED_RELEASE=$(tail -n 1 "$results/published-release.log")
   with_default_runtime integration_tests Suite=performance "$one_at_a_time"
+  with_default_runtime repeat_timeouts
   step figures "figures beside the last release" print_figures
   return 0
 }

@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 namespace Analytics.Actors.Integration.Faults;
 
 /// <summary>
-/// Starts and stops node processes while records flow. No record may be lost or applied twice, and shards that do not move must not pause.
+/// Starts and stops node processes while records flow. No record may be lost or applied twice, and shards that do not move must keep running.
 /// The cluster grows from one node to six, and shrinks again. ANALYTICS_REBALANCES sets the number of such
 /// rounds, and ANALYTICS_SEED selects the moments at which nodes join and leave.
 /// </summary>
@@ -14,7 +14,7 @@ public class RebalanceTests(ITestOutputHelper output)
 {
     private const int NodesMax = 6;
 
-    // The limit for the p90 waiting time of records whose shard does not move, in seconds. It allows for six nodes on a busy machine.
+    // The limit for the p90 waiting time of records whose shard does not move, in seconds. With six nodes on a busy machine, it detects only a stall.
     private const double WaitMax = 20;
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);
 
