@@ -78,7 +78,8 @@ internal sealed class ProgramNode : IDisposable
         }));
         process?.Dispose();
         http?.Dispose();
-        process = AnalyticsProcess.Start(folder.Path, [], ["node", "--config", config, .. settings.SelectMany(setting => new[] { "--set", setting })], program: program);
+        var overrides = settings.SelectMany(setting => new[] { "--set", setting });
+        process = AnalyticsProcess.Start(folder.Path, [], ["node", "--config", config, .. overrides], program: program);
         var started = await process.LineAsync(line => line.Contains("HttpStarted", StringComparison.Ordinal), Waiting.Timeout);
         Uri[] addresses = [.. started.Split("http://")[1..3].Select(text => new Uri($"http://{text.Split('/')[0]}"))];
         http = new HttpClient { BaseAddress = addresses[0] };
