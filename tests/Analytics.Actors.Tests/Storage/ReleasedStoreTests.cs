@@ -259,7 +259,9 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
         });
     }
 
-    private static long RestartMs(ReleasedStore released) => Number(released.Rows("SELECT max(at_ms) FROM cluster_event")[0][0]) + 60_000;
+    // The event with which the upgrade declares a killed node down has the real time.
+    private static long RestartMs(ReleasedStore released) =>
+        Number(released.Rows("SELECT max(at_ms) FROM cluster_event WHERE kind <> 'down'")[0][0]) + 60_000;
 
     private static PipelineConfiguration PipelineOf(ReleasedStore released) =>
         PipelineFiles.Valid((string)released.Rows("SELECT text FROM configuration ORDER BY number DESC")[0][0]);
