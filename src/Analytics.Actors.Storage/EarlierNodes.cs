@@ -22,8 +22,6 @@ internal sealed class EarlierNodes
     /// <summary>Who has declared a node down, as the cluster's events name it.</summary>
     public const string Author = "upgrade";
 
-    private static readonly string IsExpected = $"state IN ({(int)NodeState.Starting}, {(int)NodeState.Running}, {(int)NodeState.Leaving})";
-
     private long watchedSinceMs, checkedMs;
 
     /// <summary>Call this under the schema lock and before the migration, which would keep the earlier nodes from starting again.</summary>
@@ -33,7 +31,7 @@ internal sealed class EarlierNodes
     {
         if (version < Migrations.ClusterNodes) return;
         var supportedSchema = version < Migrations.ChangeLog ? "0" : "supported_schema";
-        var isEarlier = $"{supportedSchema} < {Migrations.OldestPeer} AND {IsExpected}";
+        var isEarlier = $"{supportedSchema} < {Migrations.OldestPeer} AND {NodeQueries.IsExpected}";
         var nodes = await session.ReadAsync(
             $"SELECT node, seen_ms, {session.NowMs} FROM cluster_node WHERE {isEarlier} ORDER BY node",
             row => (Name: row.Text(0), SeenMs: row.Integer(1), NowMs: row.Integer(2))).ConfigureAwait(false);

@@ -46,6 +46,5 @@ internal static class MembershipQueries
     }
 
     /// <summary>Returns the SQL condition for a node that has sent a recent heartbeat and has neither left nor been declared down.</summary>
-    private static string Alive(StoreSession session) =>
-        $"state IN ({(int)NodeState.Starting}, {(int)NodeState.Running}, {(int)NodeState.Leaving}) AND {session.NowMs} - seen_ms <= {NodeRow.VanishedAfterMs}";
+    private static string Alive(StoreSession session) => $"{NodeQueries.IsExpected} AND {session.NowMs} - seen_ms <= {NodeRow.VanishedAfterMs}";
 }

@@ -9,6 +9,9 @@ internal static class NodeQueries
     /// <summary>The maximum length of a row's list of superseded sessions, which is about fifty sessions.</summary>
     private const int SupersededMax = 1_700;
 
+    /// <summary>The SQL condition for a node that has neither left nor been declared down.</summary>
+    public static readonly string IsExpected = $"state IN ({(int)NodeState.Starting}, {(int)NodeState.Running}, {(int)NodeState.Leaving})";
+
     public static ValueTask<IReadOnlyList<NodeRow>> RegisterAsync(StoreSession session, NodeEntry entry)
     {
         var load = entry.Load;
