@@ -43,9 +43,9 @@ internal static class AdminQueries
     public static async ValueTask PrepareAsync(StoreSession session, bool force, bool mayForce)
     {
         await session.LockSchemaAsync(isStart: false).ConfigureAwait(false);
-        await RequireStoreAsync(session).ConfigureAwait(false);
+        var version = await RequireStoreAsync(session).ConfigureAwait(false);
         if (!force) await session.RequireUnusedAsync(mayForce).ConfigureAwait(false);
-        await Schema.MigrateAsync(session).ConfigureAwait(false);
+        await Schema.MigrateAsync(session, version).ConfigureAwait(false);
     }
 
     /// <summary>Renews the store. Call this inside a transaction.</summary>

@@ -16,7 +16,7 @@ internal static class Schema
         await session.LockSchemaAsync(isStart: true).ConfigureAwait(false);
         var version = await ReadVersionAsync(session).ConfigureAwait(false);
         await earlierNodes.RequireStoppedAsync(session, version).ConfigureAwait(false);
-        await MigrateAsync(session).ConfigureAwait(false);
+        await MigrateAsync(session, version).ConfigureAwait(false);
         return await PinAsync(session, group, shardCount).ConfigureAwait(false);
     }
 
@@ -32,10 +32,10 @@ internal static class Schema
     }
 
     /// <summary>Applies the missing migrations. Call this inside a transaction that holds the schema lock.</summary>
-    public static async ValueTask MigrateAsync(StoreSession session)
+    /// <param name="version">The schema version, read under that lock.</param>
+    public static async ValueTask MigrateAsync(StoreSession session, int version)
     {
         await session.ApplyAsync(Migrations.VersionTable).ConfigureAwait(false);
-        var version = await ReadVersionAsync(session).ConfigureAwait(false);
         List<Migration> missing = [.. Migrations.All.Where(migration => migration.Number > version)];
         if (version > 0 && missing.Count > 0)
             await session.LockTablesAsync([.. missing.SelectMany(step => step.Tables.Concat(step.AlteredTables)).Distinct()]).ConfigureAwait(false);
