@@ -46,31 +46,32 @@ check_out() { # check_out COMMIT FOLDER
   git -C "$2" checkout --quiet --detach "$1"
 }
 
-publish() { # publish COMMIT FOLDER: the folder appears only when it is complete
-  local source=$work/$1
-  check_out "$1" "$source"
-  (cd "$source" && dotnet_build src/Analytics.Actors.Workshop && deploy/scripts/build.sh) >&2
-  rm -rf "$2.partial"
-  mkdir "$2.partial"
-  cp -r "$source/.run/build" "$2.partial/build"
-  copy_workshop "$source" "$2.partial/workshop"
-  mv "$2.partial" "$2"
+publish() { # publish SOURCE FOLDER
+  (cd "$1" && dotnet_build src/Analytics.Actors.Workshop && deploy/scripts/build.sh) >&2
+  mkdir "$2"
+  cp -r "$1/.run/build" "$2/build"
+  copy_workshop "$1" "$2/workshop"
 }
 
-build() { # build COMMIT FOLDER: the folder appears only when it is complete
-  local source=$work/$1 project
-  check_out "$1" "$source"
-  project=$source/src/Analytics.Actors.Tool
-  [ -d "$project" ] || project=$source/src/Analytics.Actors.Node
-  (cd "$source" && dotnet_build "$project") >&2
-  rm -rf "$2.partial"
-  cp -r "$project/bin/Release/net10.0" "$2.partial"
-  mv "$2.partial" "$2"
+build() { # build SOURCE FOLDER
+  local project=$1/src/Analytics.Actors.Tool
+  [ -d "$project" ] || project=$1/src/Analytics.Actors.Node
+  (cd "$1" && dotnet_build "$project") >&2
+  cp -r "$project/bin/Release/net10.0" "$2"
+}
+
+provide() { # provide publish|build COMMIT FOLDER: the folder appears only when it is complete
+  local step=$1 commit=$2 folder=$3
+  if [ -d "$folder" ]; then return; fi
+  check_out "$commit" "$work/$commit"
+  rm -rf "$folder.partial"
+  "$step" "$work/$commit" "$folder.partial"
+  mv "$folder.partial" "$folder"
 }
 
 if [ "${1-}" = --published ]; then
   folder=$root/.run/releases/${releases[0]}-published
-  [ -d "$folder" ] || publish "${releases[0]}" "$folder"
+  provide publish "${releases[0]}" "$folder"
   echo "$folder"
   exit
 fi
@@ -78,7 +79,7 @@ fi
 programs=()
 for release in "${releases[@]}"; do
   folder=$root/.run/releases/$release
-  [ -d "$folder" ] || build "$release" "$folder"
+  provide build "$release" "$folder"
   programs+=("$folder/analytics.dll")
 done
 (IFS=:; echo "${programs[*]}")
