@@ -1,10 +1,7 @@
 using System.Data.Common;
 using System.Globalization;
 using System.Text.Json;
-using Analytics.Actors.Storage.PostgreSql;
 using Analytics.Actors.Tests;
-using Microsoft.Data.Sqlite;
-using Npgsql;
 
 namespace Analytics.Actors.Integration.Support;
 
@@ -93,14 +90,7 @@ internal sealed class ProgramNode : IDisposable
         (await Process.ExitAsync(Waiting.Timeout)).ShouldBe(0, Process.State());
     }
 
-    public DbConnection OpenStore()
-    {
-        DbConnection connection = PostgreSql is null
-            ? new SqliteConnection($"Data Source={SqliteFile};Pooling=false")
-            : new NpgsqlConnection(PostgreSqlAddress.Parse(PostgreSql).Settings.ConnectionString + ";Pooling=false");
-        connection.Open();
-        return connection;
-    }
+    public DbConnection OpenStore() => PostgreSql is null ? StoreConnection.ToSqlite(SqliteFile) : StoreConnection.ToPostgreSql(PostgreSql);
 
     public Task UntilAsync(Func<Task<bool>> condition) => Wait.UntilAsync(condition, Waiting.Timeout, Process.State);
 

@@ -10,7 +10,6 @@ using Analytics.Actors.Storage;
 using Analytics.Actors.Storage.PostgreSql;
 using Analytics.Actors.Storage.Sqlite;
 using Analytics.Actors.Tests.Tidy;
-using Microsoft.Data.Sqlite;
 using Npgsql;
 
 namespace Analytics.Actors.Tests.Storage;
@@ -165,12 +164,5 @@ internal sealed class ReleasedStore : IDisposable
         command.ExecuteNonQuery();
     }
 
-    private DbConnection Open()
-    {
-        DbConnection connection = file is null
-            ? new NpgsqlConnection(PostgreSqlAddress.Parse(address).Settings.ConnectionString + ";Pooling=false")
-            : new SqliteConnection($"Data Source={file.Path};Pooling=false");
-        connection.Open();
-        return connection;
-    }
+    private DbConnection Open() => file is null ? StoreConnection.ToPostgreSql(address) : StoreConnection.ToSqlite(file.Path);
 }
