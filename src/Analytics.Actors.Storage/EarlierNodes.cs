@@ -22,6 +22,8 @@ internal sealed class EarlierNodes
     /// <summary>Who has declared a node down, as the cluster's events name it.</summary>
     public const string Author = "upgrade";
 
+    private const string DownReason = "its heartbeats had stopped, and its release is older than 0.9";
+
     private long watchedSinceMs, checkedMs;
 
     /// <summary>Call this under the schema lock and before the migration, which would keep the earlier nodes from starting again.</summary>
@@ -43,7 +45,7 @@ internal sealed class EarlierNodes
         // A node that is only paused stops when it reads its row. The condition spares a successor that has just registered with the same id.
         var declared = await session.ReadAsync(
             $"UPDATE cluster_node SET state = {(int)NodeState.Down} WHERE {isEarlier} RETURNING node", row => row.Text(0)).ConfigureAwait(false);
-        NodeQueries.Append(session, declared.ConvertAll(node => new ClusterEvent("down", node, null, null, Author, "its release is older than 0.9")));
+        NodeQueries.Append(session, declared.ConvertAll(node => new ClusterEvent("down", node, null, null, Author, DownReason)));
     }
 
     /// <summary>Records a check, and judges a node by its last heartbeat. Both times come from the database's clock.</summary>
