@@ -34,6 +34,9 @@ internal sealed class PartitionCursor(TopicPartition partition)
     /// <summary>When the shard last took records, in ms; 0 if it has taken none.</summary>
     public long ReceivedMs { get; set; }
 
+    /// <summary>False from the moment when a record is applied until its digest is known.</summary>
+    public bool IsIdentified => last is not null;
+
     public PartitionPosition Position => new(partition, Next!.Value, last?.TimestampMs ?? -1, last?.Checksum ?? 0, Incarnation);
 
     public void Restore(PartitionPosition position)
@@ -54,6 +57,9 @@ internal sealed class PartitionCursor(TopicPartition partition)
         last = null;
         CatchUp();
     }
+
+    /// <summary>Sets the digest of the last applied record, unless the position has one. A switch of brokers finds a position by it.</summary>
+    public void Identify(RecordDigest? applied) => last ??= applied;
 
     /// <summary>
     /// Skips to an offset when no record for the shard lies before it. The digest of the preceding record stays valid unless the log is

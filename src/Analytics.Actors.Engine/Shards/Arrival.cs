@@ -3,6 +3,7 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Times;
+using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Engine.Sources;
 using Analytics.Actors.Engine.Stations;
@@ -155,7 +156,7 @@ internal sealed class Arrival
     }
 
     /// <summary>Copies the record out of the reused buffers, so that it can wait for its stations to be loaded.</summary>
-    public WaitingRecord ToWaiting(in MergeStep step, TopicLoad? load)
+    public WaitingRecord ToWaiting(in MergeStep step, TopicLoad? load, RecordDigest? digest)
     {
         // A keyed record keeps its bytes and is split again later. The other kinds keep their events.
         var isKeyed = Kind == ArrivalKind.KeyedRecord;
@@ -170,7 +171,7 @@ internal sealed class Arrival
         return new WaitingRecord(Kind, record, messages, StationIds())
         {
             IsGlobal = IsGlobal, Incarnation = Incarnation, Failure = Failure, Announced = Announced, WrittenBy = WrittenBy,
-            Channel = Channel, Step = step, Load = load,
+            Channel = Channel, Step = step, Load = load, Digest = digest,
             Bytes = record.Value.Length + messages.Sum(message => (long)message.CalculateSize()),
         };
     }
@@ -216,6 +217,9 @@ internal sealed record WaitingRecord(ArrivalKind Kind, LogRecord Record, IReadOn
 
     /// <summary>The load that the record counts towards. Null for forwarded events that are applied on arrival.</summary>
     public required TopicLoad? Load { get; init; }
+
+    /// <summary>The digest of a source record, for the position after it. Null for forwarded events.</summary>
+    public RecordDigest? Digest { get; init; }
 
     /// <summary>The size of the buffered data in bytes.</summary>
     public required long Bytes { get; init; }

@@ -53,7 +53,7 @@ internal sealed class Arrivals(
         if (reading.Run.Opening.Reader is null)
         {
             arrival.ReadRun(reading.Run, reading.Offset, reading.Row, reading.Manifest, reading.WrittenBy);
-            ApplyOrWait(intake, step, null, nowMs);
+            ApplyOrWait(intake, step, reading, null, nowMs);
         }
         else
         {
@@ -86,7 +86,7 @@ internal sealed class Arrivals(
     {
         arrival.ReadMessage(new LogRecord(deduplicator.EventsLog, entry.Sequence, 0, entry.Value.Memory), channel, envelope);
         if (!cursors.MayTake(arrival.Rules)) return false;
-        ApplyOrWait(intake, step, null, nowMs);
+        ApplyOrWait(intake, step, reading: null, null, nowMs);
         return true;
     }
 
@@ -111,6 +111,7 @@ internal sealed class Arrivals(
             FindStations();
             context.Calls.Cause = next.Load;
             if (!TryApply(intake, next.Step, nowMs)) break;
+            if (next.Digest is not null) cursors.Of(next.Record.Partition).Identify(next.Digest);
             backlog.Remove(intake.Buffered.Dequeue());
             foreach (var station in next.Stations) residents.Unpin(station);
             turn.Step();
@@ -143,14 +144,14 @@ internal sealed class Arrivals(
         }
 
         keyed.Read(record, reading.Partition.Incarnation, arrival);
-        ApplyOrWait(intake, step, station, nowMs);
+        ApplyOrWait(intake, step, reading, station, nowMs);
     }
 
-    private void ApplyOrWait(GroupIntake intake, in MergeStep step, Station? ofKey, long nowMs)
+    private void ApplyOrWait(GroupIntake intake, in MergeStep step, RunCursor? reading, Station? ofKey, long nowMs)
     {
         var isNext = intake.Buffered.Count == 0 && !turn.IsSpent;
         var mayApply = isNext && FindStations(ofKey);
-        if (!mayApply || !TryApply(intake, step, nowMs)) Wait(intake, step);
+        if (!mayApply || !TryApply(intake, step, nowMs)) Wait(intake, step, reading);
         turn.Step();
     }
 
@@ -161,9 +162,11 @@ internal sealed class Arrivals(
         return !intake.IsHeld;
     }
 
-    private void Wait(GroupIntake intake, in MergeStep step)
+    private void Wait(GroupIntake intake, in MergeStep step, RunCursor? reading)
     {
-        var record = arrival.ToWaiting(step, context.Calls.Cause);
+        // A checkpoint can store the position before any buffered record, and the run is gone by then.
+        if (reading is { Partition: { IsIdentified: false, Next: { } next } }) reading.Partition.Identify(reading.Run.DigestAt(next - 1));
+        var record = arrival.ToWaiting(step, context.Calls.Cause, reading?.Run.DigestAt(reading.Offset));
         intake.Buffered.Enqueue(record);
         backlog.Add(record);
         foreach (var station in record.Stations)
