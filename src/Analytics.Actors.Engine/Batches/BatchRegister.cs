@@ -131,7 +131,7 @@ internal sealed class BatchRegister(
         }
 
         if (manifest.Windows.Count > 0) AddToWindows(manifest, source, nowMs);
-        DropOrphans(source, manifest.Offset);
+        RejectOrphans(source, manifest.Offset, nowMs);
     }
 
     /// <summary>Opens a batch of a single station in the station's own shard. Such a batch has no row while it waits.</summary>
@@ -498,14 +498,20 @@ internal sealed class BatchRegister(
         Invariant.Require(retained.Count > 0 || retainedStations == 0);
     }
 
-    // Drops buffered outcomes whose record the partition's manifests have passed, which means that their batch was already removed. If this record's
+    // The manifests of the partition have passed these records, so the shard has skipped them or a switch of brokers has renamed them. If this record's
     // own manifest did not open a batch, the batch's module was removed.
-    private void DropOrphans(SourcePartition source, long offset)
+    private void RejectOrphans(SourcePartition source, long offset, long nowMs)
     {
         if (held.Count == 0) return;
         foreach (var batch in held.Where(batch => batch.Opening.Source == source && batch.Opening.Offset <= offset).ToList())
         {
             LateOutcomes += batch.ReportedCount;
+            var isWanted = settings.Pipeline.Modules.ContainsKey(batch.Key.Module);
+            foreach (var member in batch.Members.All)
+            {
+                if (isWanted && member.HasResult) RejectResult(batch.Key, source, batch.Opening.Offset, member.Station, member.Result, nowMs);
+            }
+
             Remove(batch);
         }
     }
@@ -515,8 +521,13 @@ internal sealed class BatchRegister(
         LateOutcomes++;
         outputs.Raise(new OutcomeLate(outputs.Shard, outcome.Module, outcome.BatchId, own.Station));
         if (outcome.Outcome != Outcome.Result) return;
-        var reason = new Rejection("late-answer", $"The result of module {outcome.Module} arrived too late. Batch {outcome.BatchId} had already closed.");
-        outputs.Reject(DeadLetter.Of(SourceOf(outcome), outcome.Offset, 0, own.Station, reason, own.Result, nowMs));
+        RejectResult(new BatchKey(outcome.Module, outcome.BatchId), SourceOf(outcome), outcome.Offset, own.Station, own.Result, nowMs);
+    }
+
+    private void RejectResult(BatchKey key, SourcePartition source, long offset, string station, ReadOnlyMemory<byte> result, long nowMs)
+    {
+        var reason = new Rejection("late-answer", $"The result of module {key.Module} arrived too late. Batch {key.BatchId} had already closed.");
+        outputs.Reject(DeadLetter.Of(source, offset, 0, station, reason, result, nowMs));
     }
 
     private WindowClock ClockOf(Batch batch) => ClockOf(batch.Key.Module, batch.Opening.Source.Topic);

@@ -211,7 +211,7 @@ public class BatchTests
     }
 
     [Fact]
-    public void Buffered_outcomes_are_dropped_once_their_manifest_cannot_arrive()
+    public void Buffered_results_become_dead_letters_once_their_manifest_cannot_arrive()
     {
         var node = new CoreNode(OneModule());
         ReceiveOutcomes(node, 0, OutcomeOf("S1", 3));
@@ -221,6 +221,7 @@ public class BatchTests
         node.Run();
         node.Shard.Batches.Batches.Single().Key.BatchId.ShouldBe("METERS:0:4");
         node.Shard.Batches.LateOutcomes.ShouldBe(1);
+        ((string)node.DeadLetters.ShouldHaveSingleItem()["reason"]!).ShouldBe("late-answer");
     }
 
     [Fact]
