@@ -19,7 +19,8 @@ Manage the installed service. Without a command, the script shows a menu.
   status, health        Print the systemd status, or the health that the node reports.
   logs [ARGUMENTS]      Print the log. Arguments are passed to journalctl, for example: logs --follow
   backup [FILE]         Write a consistent backup of the store, even while nodes run.
-                        [default: a new file in $backups, where the latest 14 are kept]
+                        [default: a new file in $backups, where the latest 14 are kept. BACKUP_COPY_COMMAND in
+                        $configuration/node.env then runs with the name of that file in \$1]
   restore FILE          Stop this node, restore the store and start the node again. Stop all other nodes first.
   rollback [FILE]       Return to the version before the last upgrade. If the upgrade migrated the store, stop all other
                         nodes first, and name the backup from before the migration.
@@ -40,7 +41,10 @@ carry_out() {
       say "healthy"
       ;;
     stop | reload) require_root; systemctl "$order" "$unit" ;;
-    status) systemctl status --no-pager --lines 0 "$unit" ;;
+    status)
+      if systemctl is-failed --quiet analytics-backup; then say "The last nightly backup has failed. Run: journalctl -u analytics-backup"; fi
+      systemctl status --no-pager --lines 0 "$unit"
+      ;;
     logs) journalctl --unit "$unit" --output cat "$@" ;;
     health) "$program/analytics" cluster status "$@" ;;
     backup)
@@ -48,7 +52,9 @@ carry_out() {
       local file=${1:-$backups/$(date -u +%Y-%m-%dT%H-%M-%SZ)}
       backup "$file"
       say "Backup written to $file"
-      if [ $# -eq 0 ]; then find "$backups" -name '20??-*Z' | sort -r | tail -n +15 | xargs -r rm; fi
+      [ $# -eq 0 ] || return 0
+      find "$backups" -name '20??-*Z' | sort -r | tail -n +15 | xargs -r rm
+      copy_backup "$file"
       ;;
     restore)
       require_root

@@ -99,6 +99,16 @@ backup() {
   mv "$1.part" "$1"
 }
 
+# copy_backup FILE: runs the operator's command that copies a backup off this machine, if there is one.
+copy_backup() {
+  local command
+  command=$(setting BACKUP_COPY_COMMAND)
+  [ -n "$command" ] || return 0
+  bash -e -o pipefail -c "$command" BACKUP_COPY_COMMAND "$1" </dev/null \
+    || fail "BACKUP_COPY_COMMAND failed with exit code $?. The backup $1 exists only on this machine."
+  say "Backup copied with BACKUP_COPY_COMMAND"
+}
+
 install_files() { # installs the systemd units and the JSON Schemas of the installed program
   local file
   # A rollback target may be a release without these files.

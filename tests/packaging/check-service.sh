@@ -132,6 +132,13 @@ step "a worker that runs out of memory does not stop the service" 0 continue on 
 step "the program is on the PATH" 0 "16 of 16 running" on analytics cluster status
 step "reload the pipeline" 0 "" on "$scripts/manage-service.sh" reload
 step "back up the store" 0 "Backup written to /srv/saved" on "$scripts/manage-service.sh" backup /srv/saved
+copy_with() { on bash -c 'printf "BACKUP_COPY_COMMAND=%s\n" "$1" >>/etc/analytics/node.env' bash "$1"; }
+copy_with "'cp \"\$1\" /srv/off-site/latest'"
+step "a backup whose copy fails marks its unit as failed" 1 "" on systemctl start analytics-backup
+step "the status names the failed backup" 0 "The last nightly backup has failed" on "$scripts/manage-service.sh" status
+step "a failed copy names the local backup" 1 "exists only on this machine" on "$scripts/manage-service.sh" backup
+on mkdir /srv/off-site
+step "the timer's unit copies its backup" 0 "" on bash -c 'systemctl start analytics-backup && test -s /srv/off-site/latest'
 step "restore the store" 0 "healthy" on "$scripts/manage-service.sh" restore /srv/saved
 step "a second run upgrades the service" 0 "healthy: " on /srv/build/deploy/scripts/deploy.sh
 on bash -c 'cp -r /srv/build /srv/broken && install /srv/build/deploy/broken /srv/broken/analytics'
