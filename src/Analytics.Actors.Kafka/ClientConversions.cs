@@ -14,16 +14,15 @@ internal static class ClientConversions
     public static CorePartition ToCore(this TopicPartition partition) => new(partition.Topic, partition.Partition.Value);
 
     /// <summary>Creates a consumer of raw bytes that sends its log and errors to the logger.</summary>
-    /// <param name="log">Receives the log messages instead of the logger, if set.</param>
     /// <param name="assigned">Receives the number of partitions that the consumer's group has added to its assignment.</param>
     public static IConsumer<byte[]?, byte[]?> NewConsumer(
-        Dictionary<string, string> configuration, BrokerTokens? tokens, ClientLogger logger, Action<LogMessage>? log = null, Action<int>? assigned = null)
+        Dictionary<string, string> configuration, BrokerTokens? tokens, ClientLogger logger, Action<int>? assigned = null)
     {
         KafkaNative.Initialize();
         var builder = new ConsumerBuilder<byte[]?, byte[]?>(configuration)
             .SetKeyDeserializer(Bytes)
             .SetValueDeserializer(Bytes)
-            .SetLogHandler((_, message) => (log ?? logger.Native)(message))
+            .SetLogHandler((_, message) => logger.Native(message))
             // A fatal error also ends the poll loop. Other errors report unreachable brokers, and the client retries.
             .SetErrorHandler((_, error) => logger.Warning(error.Reason));
         if (assigned is not null) builder.SetPartitionsAssignedHandler((_, partitions) => assigned(partitions.Count));

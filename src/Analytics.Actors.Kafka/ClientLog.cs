@@ -24,12 +24,29 @@ internal sealed class ClientLogger(string client, ClientLog? log, TimeProvider? 
     private const string FailedInThread = "FAIL: [thrd:";
     private readonly TimeProvider time = time ?? TimeProvider.System;
     private readonly Dictionary<string, long> lastWritten = [];
+    private Action<string, string>? inspectors;
+    private bool hidesDebug;
 
     public string Client => client;
 
     public void Information(string message) => Write(ClientLogLevel.Information, message);
     public void Warning(string message) => Write(ClientLogLevel.Warning, message);
     public void Error(string message) => Write(ClientLogLevel.Error, message);
+
+    /// <summary>
+    /// Passes the facility and the text of librdkafka's messages to an inspector, including its debug log of metadata. Debug messages are logged only if
+    /// the configuration had already enabled them. Call this before the client is created.
+    /// </summary>
+    public void Inspect(Dictionary<string, string> configuration, Action<string, string> inspector)
+    {
+        if (inspectors is null)
+        {
+            hidesDebug = configuration.GetValueOrDefault("debug", "").Length == 0;
+            configuration["debug"] = hidesDebug ? "metadata" : $"{configuration["debug"]},metadata";
+        }
+
+        inspectors += inspector;
+    }
 
     public void Native(Confluent.Kafka.LogMessage message) => Native((int)message.Level, message.Facility, message.Message);
 
@@ -43,7 +60,9 @@ internal sealed class ClientLogger(string client, ClientLog? log, TimeProvider? 
             <= 6 => ClientLogLevel.Information,
             _ => ClientLogLevel.Debug,
         };
-        Write(level, $"{facility}: {message}");
+        inspectors?.Invoke(facility, message);
+        var isHidden = level == ClientLogLevel.Debug && hidesDebug;
+        if (!isHidden) Write(level, $"{facility}: {message}");
     }
 
     private void Write(ClientLogLevel level, string message)

@@ -1,3 +1,4 @@
+using Analytics.Actors.Kafka.Identity;
 using Confluent.Kafka;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
 
@@ -11,6 +12,11 @@ internal interface IRecordSink
 {
     /// <summary>Receives a run of records. The sink owns the run and must release it.</summary>
     void OnRecords(RecordRun records);
+
+    /// <summary>The partition has been assigned. This call precedes all others.</summary>
+    void OnAssigned()
+    {
+    }
 
     /// <summary>True if the sink needs all record headers. See <see cref="RecordRun.Headers"/>.</summary>
     bool WantsHeaders => false;
@@ -26,7 +32,7 @@ internal interface IRecordSink
     }
 
     /// <summary>
-    /// Reports that the position is outside the partition's log, which was trimmed or re-created. The partition is unassigned.
+    /// Reports that the position is outside the partition's log, which was trimmed or re-created, or is on other brokers. The partition is unassigned.
     /// </summary>
     void OnOutOfRange(TopicPartition partition, long position);
 
@@ -94,6 +100,7 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
     private readonly IRecordSink sink;
     private readonly AclErrors? aclErrors;
     private readonly RecreationWatch recreation;
+    private readonly ClusterWatch? cluster;
     private readonly Action<long>? received;
     private readonly long bytesMax;
 
@@ -124,10 +131,11 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
         bytesMax = options.ConsumerQueueKilobytesMax * 1024L;
         logger = new ClientLogger(role, log);
         var configuration = mode == FetchMode.Paced ? options.ForPacedReader(role, group) : options.ForReader(role, group);
-        recreation = new RecreationWatch(configuration, logger.Native);
+        recreation = new RecreationWatch(configuration, logger);
+        cluster = ClusterWatch.For(options.Cluster, configuration, logger);
         // Transaction markers may follow the last record, so only the client knows that it has read to the end.
         configuration["enable.partition.eof"] = "true";
-        consumer = ClientConversions.NewConsumer(configuration, options.Tokens, logger, recreation.Log);
+        consumer = ClientConversions.NewConsumer(configuration, options.Tokens, logger);
         loop = new ConsumerLoop(consumer, this, logger);
         if (mode == FetchMode.Paced) gate = new FetchGate(KafkaNative.ClientOf(consumer.Handle).DangerousGetHandle(), buffer, bytesMax);
         loop.Start();
@@ -158,6 +166,7 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
             if (known.Add(partition.Topic)) known.UnionWith(MetadataPrefetch.Refresh(consumer.Handle, MetadataTimeout, logger));
             Begin(assigned[partition] = new AssignedPartition(partition, partitionSink ?? sink) { Next = offset, BusyMs = NowMs },
                 skipsRecordBefore: hasMore);
+            partitionSink?.OnAssigned();
         });
     }
 
@@ -362,6 +371,7 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
     AssignedPartition? IConsumerLoopOwner.Find(TopicPartition partition)
     {
         TakeRecreated();
+        LeaveForeignBrokers();
         return assigned.GetValueOrDefault(partition) is { IsFetching: true } reading ? reading : null;
     }
 
@@ -425,6 +435,17 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
     {
         gate?.Dispose();
         foreach (var reading in assigned.Values) buffer.Discard(reading);
+    }
+
+    private void LeaveForeignBrokers()
+    {
+        if (assigned.Count == 0 || cluster?.Verify(KafkaNative.ClientOf(consumer.Handle).DangerousGetHandle()) is not { } refusal) return;
+        logger.Warning($"The fetched records are discarded. {refusal}");
+        foreach (var reading in assigned.Values.ToList())
+        {
+            Remove(reading.Partition);
+            reading.Sink.OnOutOfRange(reading.Partition, reading.Next);
+        }
     }
 
     // No position in the old log is valid in the new log.

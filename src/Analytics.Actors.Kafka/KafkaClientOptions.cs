@@ -1,4 +1,5 @@
 using Analytics.Actors.Kafka.Authentication;
+using Analytics.Actors.Kafka.Identity;
 
 namespace Analytics.Actors.Kafka;
 
@@ -51,6 +52,9 @@ internal sealed record KafkaClientOptions
 
     /// <summary>Supplies the SASL OAUTHBEARER tokens of all clients; null if librdkafka authenticates by its own options.</summary>
     public BrokerTokens? Tokens { get; init; }
+
+    /// <summary>The only cluster whose brokers the clients may use; null if they may use any.</summary>
+    public ExpectedCluster? Cluster { get; init; }
 
     /// <summary>True if producers compress their records.</summary>
     internal bool IsCompressing => ((string[])["compression.type", "compression.codec"])

@@ -15,9 +15,11 @@ internal static class MockCluster
     public static bool IsMock(string? clusterId) => clusterId?.StartsWith("mockCluster", StringComparison.Ordinal) == true;
 
     /// <summary>Returns null if the brokers do not report an id in time. Each start of a mock cluster has another id.</summary>
-    public static string? ClusterIdOf(Handle client, TimeSpan limit)
+    public static string? ClusterIdOf(Handle client, TimeSpan limit) => ClusterIdOf(ClientOf(client).DangerousGetHandle(), limit);
+
+    /// <inheritdoc cref="ClusterIdOf(Handle, TimeSpan)"/>
+    public static string? ClusterIdOf(IntPtr pointer, TimeSpan limit)
     {
-        var pointer = ClientOf(client).DangerousGetHandle();
         var name = rd_kafka_clusterid(pointer, (int)limit.TotalMilliseconds);
         if (name == IntPtr.Zero) return null;
         var id = NativeClient.Text(name);

@@ -131,11 +131,13 @@ internal sealed unsafe class NativeProducer : IDisposable
     }
 
     /// <summary>Returns the client's fatal error, or <see cref="ErrorCode.NoError"/> if there is none.</summary>
-    public ErrorCode FatalError()
+    public ErrorCode FatalError() => With(0, static (_, pointer) => (ErrorCode)rd_kafka_fatal_error(pointer, null, 0));
+
+    /// <summary>Calls a function with the native client. Delivery reports may do so during disposal.</summary>
+    public T With<TState, T>(TState state, Func<TState, IntPtr, T> call)
     {
-        // Skip the disposal check, because the reports for messages that are purged at disposal also call this method.
         using var used = new ClientReference(client);
-        return (ErrorCode)rd_kafka_fatal_error(client.Pointer, null, 0);
+        return call(state, client.Pointer);
     }
 
     /// <summary>Calls a function of the transactional API with the native client. Returns its error, or null.</summary>

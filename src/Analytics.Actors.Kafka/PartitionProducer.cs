@@ -1,4 +1,4 @@
-using Analytics.Actors.Kafka.Authentication;
+using Analytics.Actors.Kafka.Identity;
 using Analytics.Actors.Kafka.Transactions;
 using Confluent.Kafka;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
@@ -48,17 +48,22 @@ internal sealed class PartitionProducer : IDisposable
 
     private readonly NativeProducer producer;
     private readonly bool isWithoutGaps;
+    private readonly ClusterWatch? cluster;
     private volatile bool hasEnded;
 
-    public PartitionProducer(KafkaClientOptions options, ClientLog? log = null) : this(options.ForProducer("producer"), options.Tokens, false, log)
+    // Why the last acknowledgement did not count. Only the client's thread uses it.
+    private string? foreignAcknowledgement;
+
+    public PartitionProducer(KafkaClientOptions options, ClientLog? log = null) : this(options.ForProducer("producer"), options, false, log)
     {
     }
 
-    private PartitionProducer(IReadOnlyDictionary<string, string> configuration, BrokerTokens? tokens, bool isWithoutGaps, ClientLog? log)
+    private PartitionProducer(Dictionary<string, string> configuration, KafkaClientOptions options, bool isWithoutGaps, ClientLog? log)
     {
         this.isWithoutGaps = isWithoutGaps;
-        producer = new NativeProducer(
-            configuration, tokens, new ClientLogger("producer", log), (error, offset, done) => End(error, offset, (Action<SendOutcome>)done));
+        var logger = new ClientLogger("producer", log);
+        cluster = ClusterWatch.For(options.Cluster, configuration, logger);
+        producer = new NativeProducer(configuration, options.Tokens, logger, (error, offset, done) => End(error, offset, (Action<SendOutcome>)done));
     }
 
     /// <summary>
@@ -67,11 +72,11 @@ internal sealed class PartitionProducer : IDisposable
     /// </summary>
     /// <param name="batchBytesMax">The maximum batch size in bytes. A larger message is sent alone.</param>
     public static PartitionProducer WithoutGaps(KafkaClientOptions options, int batchBytesMax, ClientLog? log = null) =>
-        new(options.ForOutputs("outputs", batchBytesMax), options.Tokens, true, log);
+        new(options.ForOutputs("outputs", batchBytesMax), options, true, log);
 
     /// <summary>Like <see cref="WithoutGaps"/>, but for transactions. Call <see cref="InitTransactions"/> first.</summary>
     public static PartitionProducer Transactional(KafkaClientOptions options, string id, int batchBytesMax, ClientLog? log = null) =>
-        new(options.ForTransactions("outputs", id, batchBytesMax), options.Tokens, true, log);
+        new(options.ForTransactions("outputs", id, batchBytesMax), options, true, log);
 
     /// <summary>Fences all earlier producers with this transactional id, and waits until their last transaction has ended.</summary>
     /// <returns>The cause of a failure with its remedy, or null.</returns>
@@ -104,6 +109,9 @@ internal sealed class PartitionProducer : IDisposable
     /// <summary>Synchronously prefetches the partition leaders of one topic.</summary>
     public void FetchMetadata(string topic, TimeSpan limit) => producer.FetchMetadata(topic, limit);
 
+    /// <inheritdoc cref="ClusterWatch.KnownRefusal"/>
+    public string? ClusterRefusal => cluster is null ? null : producer.With(cluster, static (watch, client) => watch.KnownRefusal(client));
+
     /// <summary>The number of messages without an outcome.</summary>
     public int InFlightCount => producer.InFlightCount;
 
@@ -117,6 +125,12 @@ internal sealed class PartitionProducer : IDisposable
         TopicPartition destination, byte[]? key, ReadOnlyMemory<byte>? value, ReadOnlySpan<RecordHeader> headers,
         long timestampMs, Action<SendOutcome> done)
     {
+        if (ClusterRefusal is { } foreign)
+        {
+            Interrupt(foreign, done);
+            return;
+        }
+
         var refusal = hasEnded ? ErrorCode.Local_Fatal : producer.Produce(
             destination, key, key is not null, value.GetValueOrDefault().Span, value.HasValue, headers, timestampMs, done);
         if (refusal != ErrorCode.NoError) End(refusal, -1, done);
@@ -132,6 +146,12 @@ internal sealed class PartitionProducer : IDisposable
 
     private void End(ErrorCode error, long offset, Action<SendOutcome> done)
     {
+        if (error == ErrorCode.NoError && CheckAcknowledgement() is { } foreign)
+        {
+            Interrupt(foreign, done);
+            return;
+        }
+
         // Also stop after a local rejection, because the client would accept the next message and leave a gap.
         if (isWithoutGaps && error != ErrorCode.NoError) hasEnded = true;
         // Messages after a fatal error get only a generic error code, so look up the actual cause.
@@ -139,6 +159,19 @@ internal sealed class PartitionProducer : IDisposable
             && producer.FatalError() == ErrorCode.ClusterAuthorizationFailed)
             error = ErrorCode.ClusterAuthorizationFailed;
         done(Outcome(error, offset));
+    }
+
+    // An acknowledgement of a producer without gaps also vouches for the earlier messages, so none counts after one from other brokers.
+    private string? CheckAcknowledgement()
+    {
+        if (cluster is null || (isWithoutGaps && foreignAcknowledgement is not null)) return foreignAcknowledgement;
+        return foreignAcknowledgement = producer.With(cluster, static (watch, client) => watch.Verify(client));
+    }
+
+    private void Interrupt(string reason, Action<SendOutcome> done)
+    {
+        if (isWithoutGaps) hasEnded = true;
+        done(new SendOutcome(SendResult.Interrupted, -1, reason));
     }
 
     private static SendOutcome Outcome(ErrorCode code, long offset)

@@ -1,6 +1,7 @@
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Positions;
+using Analytics.Actors.Kafka.Identity;
 using Analytics.Actors.Kafka.Lookups;
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
@@ -41,6 +42,7 @@ internal sealed class PositionLookup : IDisposable
     private readonly ClientLogger logger;
     private readonly OffsetLookup lookup;
     private readonly PartitionOffsets starts, ends;
+    private readonly ExpectedCluster? cluster;
     private readonly string group;
     private readonly TimeSpan timeout;
     private readonly IConsumer<byte[]?, byte[]?> reader;
@@ -57,6 +59,7 @@ internal sealed class PositionLookup : IDisposable
     public PositionLookup(KafkaClientOptions options, string group, ClientLog? log = null, TimeSpan? timeout = null)
     {
         this.group = group;
+        cluster = options.Cluster;
         logger = new ClientLogger("positions", log);
         this.timeout = timeout ?? DefaultTimeout;
         lookup = new OffsetLookup(options, logger, this.timeout);
@@ -75,6 +78,9 @@ internal sealed class PositionLookup : IDisposable
 
     /// <summary>The authorization errors that this lookup and the consumers have encountered.</summary>
     public AclErrors Denials { get; } = new();
+
+    /// <summary>Why the last request found the brokers unusable although they responded, or null.</summary>
+    public string? ClusterRefusal { get; private set; }
 
     /// <inheritdoc cref="PartitionOffsets.ErrorOf"/>
     public string? ErrorOf(TopicPartition partition) => ends.ErrorOf(partition) ?? starts.ErrorOf(partition);
@@ -136,7 +142,7 @@ internal sealed class PositionLookup : IDisposable
     {
         var requests = ByLeader(partitions).Select(led => TryAsync(() => ends.Read(led.Partitions, EndsLimit, retriesFailed: mayRefresh)));
         var responses = await Task.WhenAll(requests).ConfigureAwait(false);
-        var found = responses.SelectMany(response => response ?? []).ToDictionary();
+        var found = IsOnOwnBrokers() ? responses.SelectMany(response => response ?? []).ToDictionary() : [];
         if (mayRefresh && found.Count < partitions.Count)
             _ = PartitionCountsAsync().ContinueWith(static refreshed => refreshed.Exception, TaskScheduler.Default);
         return found;
@@ -152,6 +158,18 @@ internal sealed class PositionLookup : IDisposable
                 return null;
             }
         });
+    }
+
+    /// <summary>
+    /// Returns, for each partition, the first offset whose raw timestamp is at least the given one, or null if there is none. The embedded broker has no
+    /// time index, and returns 0.
+    /// </summary>
+    public async Task<Dictionary<TopicPartition, long?>> IndexedOffsetsAsync(IReadOnlyDictionary<TopicPartition, long> timestamps)
+    {
+        if (timestamps.Count == 0 || await IsEmbeddedAsync().ConfigureAwait(false)) return timestamps.Keys.ToDictionary(partition => partition, _ => (long?)0);
+        var requests = timestamps.Select(one => new TopicPartitionTimestamp(one.Key.ToClient(), new Timestamp(one.Value, TimestampType.CreateTime)));
+        var found = await QueryAsync("look up offsets by timestamp", () => reader.OffsetsForTimes(requests, timeout)).ConfigureAwait(false);
+        return found.ToDictionary(one => one.TopicPartition.ToCore(), one => one.Offset.IsSpecial ? null : (long?)one.Offset.Value);
     }
 
     /// <summary>Resolves a user-specified position to an offset: earliest, latest or a timestamp.</summary>
@@ -198,6 +216,7 @@ internal sealed class PositionLookup : IDisposable
     /// <param name="note">The metadata string that is stored with the offsets.</param>
     public Task CommitAsync(IReadOnlyCollection<PartitionOffset> positions, string note) => QueryAsync("commit offsets", () =>
     {
+        RequireOwnBrokers();
         try
         {
             OffsetMetadata.Commit(KafkaNative.ClientOf(reader.Handle).DangerousGetHandle(), positions, note, CommitLimit);
@@ -245,7 +264,7 @@ internal sealed class PositionLookup : IDisposable
             "fetch the cluster metadata", () => MockCluster.IsMock(reader.Handle, timeout) ?? throw new KafkaException(ErrorCode.Local_TimedOut))
         .ConfigureAwait(false);
 
-    /// <inheritdoc cref="MockCluster.ClusterIdOf"/>
+    /// <inheritdoc cref="MockCluster.ClusterIdOf(Handle, TimeSpan)"/>
     public Task<string?> ClusterIdAsync() => QueryAsync("fetch the cluster metadata", () => MockCluster.ClusterIdOf(reader.Handle, timeout));
 
     /// <summary>Returns whether any broker responds in time. Do not call this method after disposal.</summary>
@@ -255,10 +274,11 @@ internal sealed class PositionLookup : IDisposable
         try
         {
             admin.GetMetadata(topic, limit);
-            return true;
+            return IsOnOwnBrokers();
         }
         catch (KafkaException)
         {
+            ClusterRefusal = null;
             return false;
         }
     });
@@ -290,6 +310,7 @@ internal sealed class PositionLookup : IDisposable
         }
 
         var facts = Read(all);
+        RequireOwnBrokers();
         foreach (var other in others) other.Result = Of(other);
         return Of(own);
 
@@ -396,6 +417,7 @@ internal sealed class PositionLookup : IDisposable
             throw new BrokerUnavailableException($"Cannot describe the topics: {failed.Error.Reason}", failed);
         }
 
+        RequireOwnBrokers();
         foreach (var topic in described)
         {
             if (AclErrors.IsDenial(topic.Error.Code)) Denials.Add(topic.Name, topic.Error);
@@ -419,6 +441,14 @@ internal sealed class PositionLookup : IDisposable
     private IEnumerable<(int Leader, List<TopicPartition> Partitions)> ByLeader(IEnumerable<TopicPartition> partitions) =>
         partitions.GroupBy(partition => leaders.GetValueOrDefault(partition, -1)).Where(led => led.Key >= 0).Select(led => (led.Key, led.ToList()));
 
+    private bool IsOnOwnBrokers()
+    {
+        ClusterRefusal = cluster?.RefusalOf(KafkaNative.ClientOf(reader.Handle).DangerousGetHandle());
+        return ClusterRefusal is null;
+    }
+
+    private void RequireOwnBrokers() => cluster?.Require(reader.Handle);
+
     private Task<T> QueryOffsetAsync<T>(TopicPartition partition, Func<T> query) => QueryAsync($"look up an offset of {partition}", () =>
     {
         try
@@ -438,7 +468,9 @@ internal sealed class PositionLookup : IDisposable
         try
         {
             ObjectDisposedException.ThrowIf(isDisposed, this);
-            return await Task.Run(query).ConfigureAwait(false);
+            var result = await Task.Run(query).ConfigureAwait(false);
+            RequireOwnBrokers();
+            return result;
         }
         catch (KafkaException failed)
         {

@@ -68,6 +68,9 @@ internal sealed class RangeReader : IDisposable
     /// <summary>Consumes the next record of a range. Returns null at the end of the range.</summary>
     public FetchedRecord? Take(int range) => Peek(range) is null ? null : buffers[range].Take();
 
+    /// <summary>Ends a range early, so that no further record of it is fetched.</summary>
+    public void Abandon(int range) => buffers[range] = new PartitionBuffer(buffers[range].Range with { From = buffers[range].Range.End });
+
     /// <summary>Consumes all ranges, each in offset order, in the order that needs the fewest fetches.</summary>
     public IEnumerable<FetchedRecord> TakeAll()
     {

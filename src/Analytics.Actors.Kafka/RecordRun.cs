@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Engine.Positions;
 
 namespace Analytics.Actors.Kafka;
 
@@ -55,6 +56,25 @@ internal sealed class RecordRun
         records.Clear();
         if (Interlocked.Add(ref pooledRecords, records.Capacity) <= PooledRecordsMax) Lists.Enqueue(records);
         else Interlocked.Add(ref pooledRecords, -records.Capacity);
+    }
+
+    /// <summary>Gives the records their stored offsets, and releases those that have none. The run may then be empty.</summary>
+    public void Renumber(OffsetNumbering numbering, int shardCount)
+    {
+        var kept = 0;
+        for (var index = 0; index < records.Count; index++)
+        {
+            if (numbering.Renumber(records[index], shardCount) is not { } record) continue;
+            records[kept] = record;
+            Headers?[kept] = Headers[index];
+            kept++;
+        }
+
+        var dropped = records.Count - kept;
+        if (dropped == 0) return;
+        records.RemoveRange(kept, dropped);
+        Headers?.RemoveRange(kept, dropped);
+        chunk.Release(dropped);
     }
 
     /// <summary>Gives a record its <see cref="Headers"/>, so that a transform can read them.</summary>

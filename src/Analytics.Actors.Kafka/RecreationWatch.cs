@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Confluent.Kafka;
 
 namespace Analytics.Actors.Kafka;
 
@@ -16,31 +15,15 @@ internal sealed class RecreationWatch
     private const string Topic = "Topic ";
     private const string To = " to ";
 
-    private readonly Action<LogMessage> log;
-    private readonly bool forwardsDebug;
-
     // librdkafka forgets the id of a topic that is temporarily unknown, so the ids are kept here.
     private readonly ConcurrentDictionary<string, string> ids = new(StringComparer.Ordinal);
     private readonly ConcurrentQueue<string> recreated = new();
 
     /// <param name="configuration">The consumer's configuration, in which this constructor enables the metadata debug log.</param>
-    /// <param name="log">Receives the log. Debug messages are forwarded only if the configuration had already enabled them.</param>
-    public RecreationWatch(Dictionary<string, string> configuration, Action<LogMessage> log)
-    {
-        this.log = log;
-        forwardsDebug = configuration.TryGetValue("debug", out var given) && given.Length > 0;
-        configuration["debug"] = forwardsDebug ? $"{given},metadata" : "metadata";
-    }
+    public RecreationWatch(Dictionary<string, string> configuration, ClientLogger logger) => logger.Inspect(configuration, (_, message) => Inspect(message));
 
     /// <summary>Returns the next topic that was re-created since it was first read. Each re-creation is reported once.</summary>
     public bool TryTake([System.Diagnostics.CodeAnalysis.NotNullWhen(true)] out string? topic) => recreated.TryDequeue(out topic);
-
-    public void Log(LogMessage message)
-    {
-        var isDebug = message.Level == SyslogLevel.Debug;
-        if (isDebug) Inspect(message.Message);
-        if (!isDebug || forwardsDebug) log(message);
-    }
 
     private void Inspect(string message)
     {

@@ -257,6 +257,7 @@ internal sealed class TopicAdmin : IDisposable
     private int? PartitionCount(string topic)
     {
         var found = admin.GetMetadata(timeout).Topics.SingleOrDefault(described => described.Topic == topic);
+        options.Cluster?.Require(admin.Handle);
         if (found is null || found.Error.Code is ErrorCode.UnknownTopicOrPart) return null;
         if (found.Error.IsError && found.Partitions.Count == 0) throw new KafkaException(found.Error);
         return found.Partitions.Count == 0 ? null : found.Partitions.Count;

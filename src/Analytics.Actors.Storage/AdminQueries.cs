@@ -5,6 +5,7 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Engine.Routing;
+using Analytics.Actors.Storage.Brokers;
 using Analytics.Actors.Storage.Failover;
 
 namespace Analytics.Actors.Storage;
@@ -22,6 +23,7 @@ internal static class AdminQueries
             .ConfigureAwait(false);
         return new StoreDescription(session.Kind, session.Location, storeId, group, version, shards)
         {
+            KafkaCluster = version < Migrations.EarlierRuns ? null : await BrokerQueries.ReadClusterIdAsync(session).ConfigureAwait(false),
             EarlierIds = version < Migrations.EarlierRuns
                 ? []
                 : await session.ReadAsync("SELECT DISTINCT store_id FROM earlier_run ORDER BY store_id", row => row.Text(0))

@@ -1,9 +1,10 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Cluster;
+using Analytics.Actors.Storage.Brokers;
 
 namespace Analytics.Actors.Storage;
 
-// Node registrations, cluster events and the lease.
+// Node registrations, cluster events, the lease, and the Kafka cluster that the nodes use.
 partial class CheckpointStore
 {
     public ValueTask<IReadOnlyList<NodeRow>> RegisterAsync(NodeEntry entry, CancellationToken cancellation) =>
@@ -56,6 +57,19 @@ partial class CheckpointStore
 
     public ValueTask NoteRemovedAsync(IReadOnlyList<string> members, CancellationToken cancellation) =>
         WriteClusterAsync(session => MembershipQueries.NoteRemoved(session, members), cancellation);
+
+    /// <summary>Returns the id of the store's Kafka cluster, or null if it has recorded none.</summary>
+    public ValueTask<string?> ReadClusterIdAsync(CancellationToken cancellation) => QueryAsync(BrokerQueries.ReadClusterIdAsync, cancellation);
+
+    /// <inheritdoc cref="BrokerQueries.AdoptAsync"/>
+    public ValueTask<bool> AdoptClusterAsync(string? expected, string clusterId, bool restartsSources, CancellationToken cancellation) =>
+        ChangeAsync(session => BrokerQueries.AdoptAsync(session, expected, clusterId, restartsSources), cancellation);
+
+    public async ValueTask<StoredSources> ReadSourcesAsync(CancellationToken cancellation) =>
+        await AdministerAsync(BrokerQueries.ReadSourcesAsync, force: null, cancellation, commits: _ => false).ConfigureAwait(false);
+
+    public async ValueTask<StoreRenewal> SwitchBrokersAsync(BrokerSwitch change, CancellationToken cancellation) =>
+        await AdministerAsync(session => BrokerQueries.SwitchAsync(session, change), force: null, cancellation).ConfigureAwait(false);
 
     private ValueTask<T> WriteClusterAsync<T>(Func<StoreSession, ValueTask<T>> work, CancellationToken cancellation) =>
         ChangeAsync(work, cancellation, WriteKind.Nodes);

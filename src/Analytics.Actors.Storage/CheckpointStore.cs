@@ -284,8 +284,10 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
 
     /// <summary>Runs an operator command in one transaction. The store need not be open.</summary>
     /// <param name="force">True to run even while nodes are connected; null if the command cannot be forced.</param>
-    protected virtual Task<T> AdministerAsync<T>(Func<StoreSession, ValueTask<T>> work, bool? force, CancellationToken cancellation) =>
-        WriteAsync(WriteKind.Other, work, cancellation);
+    /// <param name="commits">Returns false for a result whose transaction should be rolled back.</param>
+    protected virtual Task<T> AdministerAsync<T>(
+        Func<StoreSession, ValueTask<T>> work, bool? force, CancellationToken cancellation, Func<T, bool>? commits = null) =>
+        WriteAsync(WriteKind.Other, work, cancellation, commits);
 
     /// <summary>
     /// Runs an idempotent write. An unknown commit outcome is reported as an ordinary failure, because the caller can safely retry.

@@ -3,6 +3,7 @@ using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Routing;
+using Analytics.Actors.Storage.Brokers;
 
 namespace Analytics.Actors.Storage;
 
@@ -33,6 +34,14 @@ internal interface IStoreAdministration : IAsyncDisposable
     /// <summary>Marks a source record, so that the nodes turn it into a dead letter without decoding it.</summary>
     /// <exception cref="StoreRefusedException">Nodes are connected, the partition is unknown, or all shards have processed the record.</exception>
     ValueTask<SkippedRecord> SkipAsync(RecordAddress record, string by, CancellationToken cancellation);
+
+    /// <summary>Reads what a switch of brokers needs, and changes nothing.</summary>
+    /// <exception cref="StoreRefusedException">Nodes are connected, there is no store, or it belongs to a newer binary.</exception>
+    ValueTask<StoredSources> ReadSourcesAsync(CancellationToken cancellation);
+
+    /// <summary>Ties the store to other brokers and renews it, in one transaction.</summary>
+    /// <exception cref="StoreRefusedException">Nodes are connected, or have used the store since its sources were read.</exception>
+    ValueTask<StoreRenewal> SwitchBrokersAsync(BrokerSwitch change, CancellationToken cancellation);
 }
 
 /// <summary>A summary of a store's identity and shards.</summary>
@@ -42,6 +51,9 @@ internal sealed record StoreDescription(string Kind, string Place, string StoreI
 {
     /// <summary>The ids that the store had before its renewals.</summary>
     public IReadOnlyList<string> EarlierIds { get; init; } = [];
+
+    /// <summary>The id of the store's Kafka cluster, or null if it has recorded none.</summary>
+    public string? KafkaCluster { get; init; }
 }
 
 /// <summary>

@@ -428,6 +428,12 @@ internal static class Migrations
     /// <summary>The schema version of release 0.9, the oldest release whose nodes may run beside this one.</summary>
     public const int OldestPeer = 19;
 
+    /// <summary>
+    /// The schema version of a store whose brokers were switched. It changes no table, and only keeps earlier releases from misreading the offsets.
+    /// Other stores do not get it, so that release 0.9 can still open them. The next migration must follow an empty one with this number.
+    /// </summary>
+    public const int SwitchedBrokers = 20;
+
     /// <summary>The first schema version in which nodes register themselves.</summary>
     public const int ClusterNodes = 6;
 

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Positions;
 using Analytics.Actors.Engine.Routing;
 
 namespace Analytics.Actors.Storage;
@@ -60,8 +61,8 @@ internal static class Schema
             {
                 Earlier = await AdminQueries.ReadEarlierAsync(session).ConfigureAwait(false),
                 ShardsEver = store.Ever,
-                SkipRules = await SourceQueries.ReadRulesAsync(session, SkippedRecord.RulePrefix).ConfigureAwait(false) is { Count: > 0 } rules
-                    ? rules : Array.Empty<RoutingRule>(),
+                SkipRules = await ReadRulesAsync(session, SkippedRecord.RulePrefix).ConfigureAwait(false),
+                NumberingRules = await ReadRulesAsync(session, StoreNumbering.RulePrefix).ConfigureAwait(false),
             };
         }
 
@@ -71,4 +72,8 @@ internal static class Schema
         for (var shard = 0; shard < shardCount; shard++) insert.Add(shard, Array.Empty<byte>());
         return new StoreIdentity(storeId, Migrations.Latest) { ShardsEver = shardCount };
     }
+
+    // Identities without rules are equal, because they share the empty array.
+    private static async ValueTask<IReadOnlyList<RoutingRule>> ReadRulesAsync(StoreSession session, string prefix) =>
+        await SourceQueries.ReadRulesAsync(session, prefix).ConfigureAwait(false) is { Count: > 0 } rules ? rules : Array.Empty<RoutingRule>();
 }

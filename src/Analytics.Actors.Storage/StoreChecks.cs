@@ -12,10 +12,10 @@ internal static class StoreChecks
     /// <param name="version">The number of the last applied migration. The next parameters give its name and the binary that applied it.</param>
     public static void RequireKnownVersion(string database, long version, string? name, string? by)
     {
-        if (version <= Migrations.Latest) return;
+        if (version <= Migrations.SwitchedBrokers) return;
         throw new StoreRefusedException(
             $"Cannot open {database}: it has schema version {version} ('{name}', applied by {by}), but "
-            + $"{Migrations.Binary} supports versions up to {Migrations.Latest}. Use {by} or later.");
+            + $"{Migrations.Binary} supports versions up to {Migrations.SwitchedBrokers}. Use {by} or later.");
     }
 
     /// <param name="nodes">The names of the running nodes of an earlier release.</param>

@@ -24,6 +24,9 @@ internal readonly record struct LogRecord(
     /// <summary>The record has the header <c>aa-recomputed</c>.</summary>
     public bool IsRecomputed { get; init; }
 
+    /// <summary>The id of the record's batches, if a switch of brokers has made its offset unfit for that. Otherwise null.</summary>
+    public string? BatchId { get; init; }
+
     /// <summary>The bytes that the log holds. They identify the record after a restart.</summary>
     public ReadOnlyMemory<byte> ValueInLog => Encoded?.InLog ?? Value;
 }

@@ -62,7 +62,11 @@ internal interface ICheckpointStore : IDeadLetterStore, IConfigurationStore, IAs
 }
 
 /// <summary>A named routing rule in its stored text form.</summary>
-internal readonly record struct RoutingRule(string Name, string Rule);
+internal readonly record struct RoutingRule(string Name, string Rule)
+{
+    /// <summary>Precedes the topic in the name of the rule that records when the topic's consumption began.</summary>
+    public const string StartPrefix = "start ";
+}
 
 /// <summary>A routing rule that differs from its stored form.</summary>
 internal readonly record struct ChangedRule(string Name, string Stored, string Given);
@@ -77,6 +81,9 @@ internal sealed record StoreIdentity(string StoreId, int SchemaVersion)
 
     /// <summary>The stored form of the records that an operator has excluded with <c>store skip</c>.</summary>
     public IReadOnlyList<RoutingRule> SkipRules { get; init; } = Array.Empty<RoutingRule>();
+
+    /// <summary>The stored form of the offset numbering after a switch of brokers.</summary>
+    public IReadOnlyList<RoutingRule> NumberingRules { get; init; } = Array.Empty<RoutingRule>();
 
     /// <summary>The highest shard count that the store has ever had. Dead letters may refer to a shard that resharding removed.</summary>
     public int ShardsEver { get; init; }
@@ -256,6 +263,9 @@ internal sealed record RecoveredShard
 /// <param name="GapReason">Why the range was skipped, and by whom.</param>
 internal sealed record PartitionRow(TopicPartition Partition, int PartitionCount, int Incarnation, long GapFrom = -1, long GapTo = -1, string GapReason = "")
 {
+    /// <summary>The <see cref="TopicId"/> of a partition whose log is on brokers that the store has left. No topic has this id.</summary>
+    public const string LeftBehind = "left behind";
+
     /// <summary>When the gap was recorded, in Unix milliseconds; -1 if there is no gap.</summary>
     public long GapAtMs { get; init; } = -1;
 
@@ -287,6 +297,9 @@ internal sealed record PartitionRow(TopicPartition Partition, int PartitionCount
     /// <summary>Returns the row of a first opening that reads warm records from <paramref name="begin"/> up to <see cref="Next"/>.</summary>
     public PartitionRow WithWarmRecords(long begin) =>
         begin < Next ? this with { Next = begin, GapFrom = -1, GapTo = Next, GapReason = "", GapAtMs = -1 } : this;
+
+    /// <summary>Returns the row of a first opening with stored offsets instead of those of the brokers.</summary>
+    public PartitionRow ShiftedBy(long shift) => this with { Next = shift + Next, GapTo = WarmUntil < 0 ? GapTo : shift + WarmUntil };
 
     /// <summary>Returns the row with another position in the same incarnation, and clears the seek request.</summary>
     public PartitionRow At(PartitionPosition position) =>

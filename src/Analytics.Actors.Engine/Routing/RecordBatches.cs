@@ -45,6 +45,10 @@ internal sealed class TopicBatches
         ? pipeline.Plans.Of(topic.Name).Steps.Select(step => step.Module).Where(module => module.Batch.Kind != BatchKind.None)
         : [];
 
+    /// <summary>Returns the id of the batches of a record that no pipeline has produced.</summary>
+    public static string IdOf(TopicPartition partition, long offset) =>
+        string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{partition.Topic}:{partition.Partition}:{offset}");
+
     /// <summary>
     /// Begins a record, which announces its batches in <paramref name="into"/>. Returns null if no module batches the topic. The returned
     /// object is valid until the next call.
@@ -82,8 +86,7 @@ internal sealed class TopicBatches
             windows.Clear();
             batchId = topic.byRecord.Count == 0 ? "" : next.Origin is { Length: > 0 } origin
                 ? $"{next.Partition.Topic}:{origin}"
-                : string.Create(
-                    System.Globalization.CultureInfo.InvariantCulture, $"{next.Partition.Topic}:{next.Partition.Partition}:{next.Offset}");
+                : next.BatchId ?? IdOf(next.Partition, next.Offset);
             return this;
         }
 

@@ -3,6 +3,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Transforms;
 using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Positions;
 
 namespace Analytics.Actors.Engine.Routing;
 
@@ -29,6 +30,9 @@ internal sealed record ShardSettings
 
     /// <summary>The previous ids of the store.</summary>
     public EarlierStores EarlierStores { get; init; } = EarlierStores.None;
+
+    /// <summary>How the stored offsets relate to those of the brokers.</summary>
+    public StoreNumbering Numbering { get; init; } = StoreNumbering.Unchanged;
 
     /// <summary>The memory that transforms share with other threads, or null if only one thread routes records.</summary>
     public ITransformMemory? TransformMemory { get; init; }
@@ -170,7 +174,9 @@ internal sealed record ShardSettings
     public string DeadLetterTopic => $"{Group}.dead-letters";
 
     /// <summary>The topic through which replayed dead letters re-enter normal processing.</summary>
-    public string ReplayTopic => $"{Group}.replays";
+    public string ReplayTopic => ReplayTopicOf(Group);
+
+    public static string ReplayTopicOf(string group) => $"{group}.replays";
 
     /// <summary>The source topics that are keyed by station.</summary>
     public IEnumerable<TopicConfiguration> KeyedTopics => Pipeline.KafkaTopics.Where(topic => topic.Keyed);

@@ -99,7 +99,8 @@ internal static class SourceIncarnation
         // Each restart of the embedded broker would otherwise report a gap for every unused partition.
         if (row.TopicId.Length == 0 || (facts.IsEmbedded && furthest == 0)) row = row with { TopicId = facts.TopicId };
         IncarnationDecision RestartAt(GapReason reason, long begin) => new IncarnationDecision.Restart(reason, furthest, begin, incarnation + 1);
-        if (facts.TopicId.Length > 0 && facts.TopicId != row.TopicId) return RestartAt(GapReason.Recreated, facts.Log.Low);
+        var hasOtherId = facts.TopicId.Length > 0 && facts.TopicId != row.TopicId;
+        if (hasOtherId || row.TopicId == PartitionRow.LeftBehind) return RestartAt(GapReason.Recreated, facts.Log.Low);
         var isAnother = PositionToVerify(facts) is { } read && IsAnotherLog(read, facts.Log, facts.Found);
         if (furthest <= facts.Log.High && !isAnother) return new IncarnationDecision.Continue(row);
         // The topic id is unchanged, so a broker failure truncated the log. The truncation point is unknown, and the log may have grown since. All

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Positions;
 
 namespace Analytics.Actors.Engine.Sources;
 
@@ -25,6 +26,9 @@ internal sealed record SourceOpening(TopicPartition Partition, int Incarnation, 
 
     /// <summary>The only shard that reads the partition. That shard splits the records itself. Null if all shards read the partition.</summary>
     public ShardId? Reader { get; init; }
+
+    /// <summary>The translation that the host applies to all offsets of the partition.</summary>
+    public OffsetNumbering Numbering { get; init; } = OffsetNumbering.Unchanged;
 
     public bool IsReadBy(ShardId shard) => (Reader ?? shard) == shard;
 

@@ -3,6 +3,7 @@ using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Kafka;
+using Analytics.Actors.Node.Hosting.Brokers;
 using Analytics.Actors.Node.Hosting.Consuming;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.LogEvents;
@@ -36,8 +37,10 @@ internal sealed class NodeConnections
             Registrar.Store,
             dependencies.Logging, dependencies.Akka, dependencies.MembershipTime, dependencies.Application?.Root) { Questions = questions };
         // Created after the certificates have been read, so that an unreadable certificate does not leave a Kafka client open.
-        Lookup = new PositionLookup(dependencies.Kafka, ShardSettings.PositionsGroupOf(options.Group), context.KafkaLog);
+        Lookup = new PositionLookup(context.Kafka, ShardSettings.PositionsGroupOf(options.Group), context.KafkaLog);
         Brokers = new BrokerProbe(Lookup, $"{options.Group}.dead-letters", dependencies.Time);
+        Guard = new BrokerGuard(context, Registrar, Lookup);
+        Claims = new ClaimWatch(context, store.StoreId, Registrar, Lookup);
         Membership = new ClusterMembership(member, Registrar, options.Cluster.Seeds, () => isRunning() ? Brokers.SilentFor : null, logger);
         context.Observer.ClusterListener = Registrar.Report;
         Activity = new ActivityArchive(observer.LastHour, dependencies.Store, Registrar.Session, dependencies.Time);
@@ -57,6 +60,8 @@ internal sealed class NodeConnections
     public ClusterMembership Membership { get; }
     public PositionLookup Lookup { get; }
     public BrokerProbe Brokers { get; }
+    public BrokerGuard Guard { get; }
+    public ClaimWatch Claims { get; }
 
     /// <summary>
     /// Declares this node or another node down, whether it is alive or not. From then on the store rejects its checkpoints, and other nodes

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Kafka;
+using Analytics.Actors.Kafka.Identity;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Node.Hosting.Diagnostics;
@@ -35,7 +36,8 @@ internal sealed class NodeContext
         Modules = new NodeModules(loader, Archives, dependencies, Logger);
         var kafkaLogger = dependencies.Logging.CreateLogger("Analytics.Actors.Kafka");
         KafkaLog = kafkaLogger.ForwardKafkaEntry;
-        OutputTopics = new OutputTopics(options.Group, dependencies.Kafka, KafkaLog);
+        Kafka = dependencies.Kafka with { Cluster = Cluster };
+        OutputTopics = new OutputTopics(options.Group, Kafka, KafkaLog);
         MissingTopics = new MissingTopics(Observer, Logger, dependencies.Time);
     }
 
@@ -44,6 +46,12 @@ internal sealed class NodeContext
 
     /// <summary>The pipeline that the node runs. Until the stored configuration has been read, this is the pipeline of the file.</summary>
     public PipelineConfiguration Pipeline => pipeline;
+
+    /// <summary>The Kafka cluster of the store, once the node has been admitted to its brokers.</summary>
+    public ExpectedCluster Cluster { get; } = new();
+
+    /// <summary>The options for all Kafka clients of the node. They refuse the brokers of other clusters.</summary>
+    public KafkaClientOptions Kafka { get; }
 
     /// <summary>The most recent log lines.</summary>
     public RecentLog Log { get; }

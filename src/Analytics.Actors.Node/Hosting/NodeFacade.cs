@@ -80,6 +80,8 @@ internal sealed class NodeFacade(NodeHost host) : IShardAccess, IModuleAccess, I
         {
             BrokersAwayFor = connections?.Brokers.DownFor is { } away && (!WasReady || away >= ClusterMembership.BrokersMissedAfter)
                 ? away : null,
+            ForeignBrokers = connections?.Guard.Problem,
+            RivalCluster = connections?.Claims.Problem,
             MissingRights = connections?.Lookup.Denials.All ?? new Dictionary<string, string>(),
             MissingSources = running?.Sources?.Opener.Missing ?? [],
             MissingTopics = context.MissingTopics.All,

@@ -136,6 +136,12 @@ internal sealed record NodeConditions
     /// <summary>How long no Kafka broker has responded, or null if they respond. A single missed request does not count once the node has been ready.</summary>
     public required TimeSpan? BrokersAwayFor { get; init; }
 
+    /// <summary>Why the node does not use brokers that respond, or null.</summary>
+    public string? ForeignBrokers { get; init; }
+
+    /// <summary>Describes another cluster that runs the same group with another database, or is null.</summary>
+    public string? RivalCluster { get; init; }
+
     /// <summary>The partitions, topics and groups that ACLs keep this node from reading, with the broker's message.</summary>
     public required IReadOnlyDictionary<string, string> MissingRights { get; init; }
 

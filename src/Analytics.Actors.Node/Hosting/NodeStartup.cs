@@ -3,6 +3,7 @@ using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Engine.Fetching;
 using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Positions;
 using Analytics.Actors.Engine.Replays;
 using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Kafka;
@@ -48,6 +49,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         var isRestart = (await dependencies.Store.UpdateSourcesAsync([], cancellation).ConfigureAwait(false)).Count > 0;
         // On the first start the probed topic does not exist yet, and a metadata request could auto-create it.
         if (isRestart) connections.Brokers.Start();
+        await steps.AwaitAdmissionAsync(connections, isRestart).ConfigureAwait(false);
         var found = await steps.FindTopicsAsync(context.OutputTopics, pipeline, isRestart).ConfigureAwait(false);
         if (found.IsEmbedded && options.Kafka.ExactlyOnce)
         {
@@ -73,7 +75,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
                 RequireCodeForResharding(pipeline);
             }
 
-            await steps.AwaitOtherStoresAsync(connections.Lookup, [.. TopicsToRead(pipeline).Select(topic => topic.Name)], initial).ConfigureAwait(false);
+            await steps.AwaitOtherStoresAsync(connections, [.. TopicsToRead(pipeline).Select(topic => topic.Name)], predecessor).ConfigureAwait(false);
             if (!isRestart) connections.Brokers.Start();
             // This node can become ready before any node consumes.
             if (!isRestart && !options.Roles.Shard)
@@ -82,7 +84,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
                     .PinAsync([.. pipeline.SourceTopics.Select(topic => topic.Name)], cancellation).ConfigureAwait(false);
             }
 
-            var kafka = found.IsEmbedded ? dependencies.Kafka.WithShortFetchWait() : dependencies.Kafka;
+            var kafka = found.IsEmbedded ? context.Kafka.WithShortFetchWait() : context.Kafka;
             var sources = options.Roles.Shard ? CreateSources(settings, kafka) : null;
             var node = Assemble(settings, kafka, outputs, pool, sources);
             var rollback = node.Admin.Deployments.Rollback;
@@ -165,7 +167,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         var status = new FeedStatus(context.Observer.Metrics.History, context.Logger, dependencies.Time);
         context.Observer.Metrics.History.Lag = status.Lag;
         return new NodeHistory(
-            new HistoryContext(options, () => context.Pipeline, dependencies.Kafka, context.KafkaLog, status, context.Logger, dependencies.Time)
+            new HistoryContext(options, () => context.Pipeline, context.Kafka, context.KafkaLog, status, context.Logger, dependencies.Time)
         {
             MinTimeout = dependencies.MinQueryTimeout,
         });
@@ -187,10 +189,11 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         ShardCount = options.Shards,
         StoreId = connections.Store.StoreId,
         EarlierStores = connections.Store.Earlier,
+        Numbering = StoreNumbering.FromRules(connections.Store.NumberingRules),
         Skipped = new SkippedRecords(connections.Store.SkipRules.Select(SkippedRecord.FromRule)),
         PartitionCounts = found.Counts,
         TopicBytesMax = found.Bytes,
-        CompressesOutputs = dependencies.Kafka.IsCompressing,
+        CompressesOutputs = context.Kafka.IsCompressing,
         RecordBytesMax = versions.InputBytesMax,
         OutputBytesMax = options.MaxRecordBytes,
         TransformMemory = TransformMemory.OfProcess,
@@ -225,7 +228,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
 
     private IOutputChannels CreateOutputs(CurrentSettings settings)
     {
-        var producers = new OutputProducers(dependencies.Kafka, () => [.. settings.Value.PartitionCounts.Keys.Where(IsWritable)], context.KafkaLog);
+        var producers = new OutputProducers(context.Kafka, () => [.. settings.Value.PartitionCounts.Keys.Where(IsWritable)], context.KafkaLog);
         if (settings.Value.TopicBytesMax.Count > 0) producers.LimitBatchSize(settings.Value.TopicBytesMax.Values.Min());
         // A node without shards sends nothing, so it needs no transactional id.
         IOutputChannels outputs = options.Kafka.ExactlyOnce && options.Roles.Shard
@@ -238,7 +241,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
     }
 
     private TransactionSteps CreateTransactionSteps(OutputProducers producers) => new(
-        options.Group, producers, new TailReader(dependencies.Kafka, $"{options.Group}.sources", context.KafkaLog),
+        options.Group, producers, new TailReader(context.Kafka, $"{options.Group}.sources", context.KafkaLog),
         new OutputRecords(context.Observer, dependencies.Time), dependencies.Time);
 
     private SourceReaders CreateSources(CurrentSettings settings, KafkaClientOptions kafka)
@@ -247,7 +250,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         var traces = new RecordTraces(group, options.Telemetry.TraceRatio, router.Runs);
         var schemas = SchemaDecoder.For(kafka, dependencies.Store as ISchemaVerdictStore, context.Observer.Warn, dependencies.Time);
         var opener = new SourceOpener(settings.Value, TopicsToRead(settings.Value.Pipeline), dependencies.Store, connections.Lookup, versions, router,
-            context.Observer, options.NodeId, options.Commit.Interval, dependencies.Time, dependencies.AlignsShards);
+            context.Observer, connections.Guard, connections.Claims, options.Commit.Interval, dependencies.Time, dependencies.AlignsShards);
         return new SourceReaders(opener, new SourceHub(router, CreateConsumers, opener.Ends, dependencies.Time));
 
         bool IsReportedHere(TopicPartition partition) => router.Runs(settings.Value.ReporterOf(partition));
@@ -266,5 +269,5 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         // Resharding aligns only the topics that all shards read. Keyed topics stay unread until it has finished.
         [.. pipeline.SourceTopics.Where(topic => !(dependencies.AlignsShards && topic.Keyed)).Select(
             topic => new SourceTopic(topic.Name, topic.Start, topic.OutOfRange, topic.WarmMs)),
-        new SourceTopic($"{options.Group}.replays", new StartPosition(StartKind.Earliest), options.InternalOutOfRange)];
+        new SourceTopic(ShardSettings.ReplayTopicOf(options.Group), new StartPosition(StartKind.Earliest), options.InternalOutOfRange)];
 }

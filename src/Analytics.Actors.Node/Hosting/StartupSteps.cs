@@ -1,9 +1,9 @@
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Node.Hosting.Consuming;
 using Analytics.Actors.Node.Hosting.Producing;
 using Analytics.Actors.Node.LogEvents;
 using Analytics.Actors.Node.Upgrade;
@@ -37,31 +37,13 @@ internal sealed class StartupSteps(NodeOptions options, NodeDependencies depende
         return identity!;
     }
 
-    /// <summary>
-    /// Prepares the output topics of a pipeline. It waits for the brokers, because a node may start before them after a reboot. On the first start it fails
-    /// immediately, because the broker address may be wrong.
-    /// </summary>
-    public async Task<FoundTopics> FindTopicsAsync(OutputTopics topics, PipelineConfiguration pipeline, bool isRestart)
-    {
-        for (var isLogged = false; ; isLogged = true)
-        {
-            try
-            {
-                return await topics.PrepareAsync(pipeline, NoCounts, isRefresh: false, cancellation).ConfigureAwait(false);
-            }
-            catch (BrokerUnavailableException unavailable) when (!isRestart)
-            {
-                throw new BrokerUnavailableException(
-                    $"{unavailable.Message.TrimEnd('.')}. Set the brokers in kafka.bootstrapServers or KAFKA_BOOTSTRAP_SERVERS, "
-                    + "or start a development broker with \"analytics broker\".", unavailable);
-            }
-            catch (BrokerUnavailableException unavailable)
-            {
-                if (!isLogged) LogBrokerWait(unavailable);
-                await Task.Delay(RetryDelay, dependencies.Time, cancellation).ConfigureAwait(false);
-            }
-        }
-    }
+    /// <summary>Waits until the brokers are those of the store, or the store has adopted them.</summary>
+    public Task AwaitAdmissionAsync(NodeConnections connections, bool isRestart) =>
+        StandByAsync(connections, () => AwaitBrokersAsync(() => connections.Guard.AdmitAsync(cancellation), isRestart));
+
+    /// <summary>Prepares the output topics of a pipeline.</summary>
+    public Task<FoundTopics> FindTopicsAsync(OutputTopics topics, PipelineConfiguration pipeline, bool isRestart) =>
+        AwaitBrokersAsync(() => topics.PrepareAsync(pipeline, NoCounts, isRefresh: false, cancellation), isRestart);
 
     /// <summary>Upgrades the state of an earlier release to the current store format.</summary>
     /// <returns>The configuration version that applies after the upgrade.</returns>
@@ -86,22 +68,47 @@ internal sealed class StartupSteps(NodeOptions options, NodeDependencies depende
 
     /// <summary>Waits until no cluster with a different database uses the group.</summary>
     /// <param name="topics">The topics that the node will read.</param>
-    public Task AwaitOtherStoresAsync(PositionLookup lookup, IReadOnlyList<string> topics, ShardSettings settings) => AwaitOthersAsync(async () =>
+    /// <param name="predecessor">The row of this node's previous process, if there is one.</param>
+    public Task AwaitOtherStoresAsync(NodeConnections connections, IReadOnlyList<string> topics, NodeRow? predecessor) =>
+        StandByAsync(connections, () => connections.Claims.WhyWaitAsync(topics, predecessor));
+
+    // A node may start before the brokers after a reboot. On the first start it fails immediately, because the broker address may be wrong.
+    private async Task<T> AwaitBrokersAsync<T>(Func<Task<T>> request, bool isRestart)
     {
+        for (var isLogged = false; ; isLogged = true)
+        {
+            try
+            {
+                return await request().ConfigureAwait(false);
+            }
+            catch (BrokerUnavailableException unavailable) when (!isRestart)
+            {
+                throw new BrokerUnavailableException(
+                    $"{unavailable.Message.TrimEnd('.')}. Set the brokers in kafka.bootstrapServers or KAFKA_BOOTSTRAP_SERVERS, "
+                    + "or start a development broker with \"analytics broker\".", unavailable);
+            }
+            catch (BrokerUnavailableException unavailable)
+            {
+                if (!isLogged) LogBrokerWait(unavailable);
+                await Task.Delay(RetryDelay, dependencies.Time, cancellation).ConfigureAwait(false);
+            }
+        }
+    }
+
+    // The wait can last for days, so the node leaves the cluster meanwhile, survives outages of the store, and reports the reason in its health.
+    private Task StandByAsync(NodeConnections connections, Func<Task<string?>> findAsync) => AwaitOthersAsync(async () =>
+    {
+        var membership = connections.Membership;
         try
         {
-            var others = await GroupClaim.OthersAsync(
-                lookup, topics, store => store == settings.StoreId || settings.EarlierStores.Contains(store), dependencies.Time).ConfigureAwait(false);
-            return others.Count == 0 ? null
-                : $"Node {string.Join(", ", others.Select(other => other.Node).Distinct().Order(StringComparer.Ordinal))} of group \"{options.Group}\" uses a "
-                    + "different database than this node. Configure the same store or a different group. "
-                    + $"This node starts when the other node has stopped, or {others.Max(other => other.GoneAfterMs) / 1_000} s after it was killed.";
+            membership.StandbyReason = await findAsync().ConfigureAwait(false);
         }
-        catch (BrokerUnavailableException)
+        catch (StoreUnavailableException) when (membership.StandbyReason is not null)
         {
-            // If the group cannot be queried, no other node can have published a claim in it either.
-            return null;
+            // The health report names the outage.
         }
+
+        return membership.StandbyReason;
     });
 
     /// <param name="findAsync">Returns a message that names the conflicting nodes and the remedy, or null if there are none.</param>

@@ -105,7 +105,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
     /// <summary>
     /// Why the node stays out of the cluster, or null. A member without a shard region could block the allocation of shards.
     /// </summary>
-    public string? StandbyReason => standbyReason;
+    public string? StandbyReason { get => standbyReason; set => standbyReason = value; }
 
     /// <summary>Allows shards to be allocated to this node, and sets the owner that runs them.</summary>
     /// <param name="check">Returns a <see cref="StandbyReason"/>. It is repeated until it returns null.</param>
@@ -405,7 +405,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
             if (standbyReason is not null)
             {
                 await system.LeaveAsync().ConfigureAwait(false);
-                return "this node cannot run the modules that other nodes run";
+                return "this node must not take shards yet";
             }
 
             if (await HasLostBrokersAsync().ConfigureAwait(false))

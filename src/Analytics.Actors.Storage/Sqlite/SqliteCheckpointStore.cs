@@ -74,7 +74,8 @@ internal sealed class SqliteCheckpointStore : CheckpointStore
         }
     }
 
-    protected override async Task<T> AdministerAsync<T>(Func<StoreSession, ValueTask<T>> work, bool? force, CancellationToken cancellation)
+    protected override async Task<T> AdministerAsync<T>(
+        Func<StoreSession, ValueTask<T>> work, bool? force, CancellationToken cancellation, Func<T, bool>? commits = null)
     {
         RequireFile();
         cancellation.ThrowIfCancellationRequested();
@@ -82,7 +83,7 @@ internal sealed class SqliteCheckpointStore : CheckpointStore
         return await AdministerAsync(async () =>
         {
             using var session = SqliteSession.Open(path, options, readOnly: false, exclusive, creates: false);
-            return await session.WriteAsync(work).ConfigureAwait(false);
+            return await session.WriteAsync(work, commits).ConfigureAwait(false);
         }, exclusive, mayForce: force is not null).ConfigureAwait(false);
     }
 

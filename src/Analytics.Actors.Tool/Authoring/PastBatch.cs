@@ -4,6 +4,8 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Records.Timestamps;
+using Analytics.Actors.Engine.Positions;
+using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tool.Offline;
@@ -56,7 +58,9 @@ internal sealed record PastBatch(string Id, long TimeMs)
                     id, $"This id ends in a node's call counter, so only its upload has its time, and {module.OutputTopic} has no such upload.");
         }
 
-        var offset = rest.Split(':') is [var left, var right] && Number(left) is not null ? Number(right) : null;
+        // A switch of brokers adds a suffix to the ids of a few records, which an offline run does not.
+        var stored = rest.Split(':') is [var left, var right] && Number(left) is not null ? Number(right.Split('.')[0]) : null;
+        var offset = stored % OffsetNumbering.ShiftStep;
         var partition = offset is not null ? Number(rest.Split(':')[0]) : Origin.TryParse(rest, out var origin) ? origin.Partition : null;
         if (partition is null)
         {
@@ -69,7 +73,10 @@ internal sealed record PastBatch(string Id, long TimeMs)
         var ranges = await log.RangesAsync([topic], cancellation).ConfigureAwait(false);
         if (ranges.Count == 0) throw target.NoTopic(topic, []);
         if (partition >= ranges.Count) throw Refused(id, $"Topic {topic} has only the partitions 0 to {ranges.Count - 1}.");
-        return FindRecord(target, id, ranges[(int)partition], offset, rest, nowMs, cancellation);
+        var found = FindRecord(target, id, ranges[(int)partition], offset, rest, nowMs, cancellation);
+        if (stored is not { } storedOffset) return found;
+        var address = found.Record!.Value with { Offset = storedOffset };
+        return found with { Id = TopicBatches.IdOf(address.Partition, storedOffset), Record = address };
     }
 
     /// <summary>Returns the error for an id that leads to no call.</summary>

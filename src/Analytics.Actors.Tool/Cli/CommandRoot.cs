@@ -477,7 +477,7 @@ internal static class CommandRoot
             """);
         return new Command("store", "Manage the store: the database that the node configuration or DATABASE_URL specifies.")
         {
-            show, backup, restore, renew, reshard, Skip(config, set),
+            show, backup, restore, renew, reshard, Skip(config, set), SwitchBrokersCommand.Create(config, set),
         };
     }
 

@@ -170,7 +170,7 @@ internal sealed class KafkaRecordSource(KafkaTarget target, long nowMs, TextWrit
             lastMs = clockMs;
             yield return new RecordedLine(0, record.Partition.Topic, record.HasValue ? record.Value.ToArray() : null)
             {
-                Partition = record.Partition.Partition, Offset = record.Offset, Key = record.Key?.ToArray(),
+                Partition = record.Partition.Partition, Offset = target.OffsetShift + record.Offset, Key = record.Key?.ToArray(),
                 TimestampMs = record.TimestampMs,
                 ClockMs = clockMs, Origin = record.Origin, Headers = fetched.Headers, Encoded = record.Encoded,
             };

@@ -25,6 +25,9 @@ internal sealed record KafkaTarget(KafkaClientOptions Kafka, PipelineConfigurati
     /// <summary>The store id in the <c>aa-origin</c> header of the cluster's outputs, or null if no node responds.</summary>
     public string? StoreId { get; init; }
 
+    /// <summary>What the cluster adds to the offsets of these brokers since a switch. Offline runs add it too, so that batch ids match.</summary>
+    public long OffsetShift { get; init; }
+
     public void Dispose() => Node?.Dispose();
 
     /// <param name="all">The existing topics.</param>

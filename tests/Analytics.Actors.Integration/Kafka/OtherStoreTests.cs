@@ -21,7 +21,7 @@ public sealed class OtherStoreTests(SharedKafka kafka)
         var sent = (await records.SendAsync(0)).ToList();
         await records.WaitUploadedAsync(sent);
         using var lookup = new PositionLookup(new KafkaClientOptions { BootstrapServers = cluster.Bootstrap }, $"{Cluster.Group}.router");
-        await Wait.UntilAsync(async () => (await GroupClaim.OthersAsync(lookup, [Cluster.Feed], _ => false, TimeProvider.System)).Count > 0,
+        await Wait.UntilAsync(async () => (await GroupClaim.ReadAsync(lookup, [Cluster.Feed])).Count > 0,
             Limit, () => $"node-1 has claimed the group; {cluster.State()}");
         var other = cluster.StartNode("node-2", store: $"store.path={cluster.Database}.other");
         await other.Process.LineAsync(

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Analytics.Actors.Engine.Positions;
 
 namespace Analytics.Actors.Node.History.Journal;
 
@@ -40,13 +41,21 @@ internal static partial class ResultIdentity
     {
         if (related.FirstOrDefault(stored => stored.BatchId == batch) is { } same) return same.Id;
         var prefix = batch[..(batch.LastIndexOf(':') + 1)];
-        if (!prefix.EndsWith($":{result.Station}:", StringComparison.Ordinal)) return batch;
+        if (!prefix.EndsWith($":{result.Station}:", StringComparison.Ordinal)) return OnOtherBrokers(result, prefix, related)?.Id ?? batch;
         if (result.IsRecomputed) return batch.AsSpan(prefix.Length).StartsWith("recomputed-", StringComparison.Ordinal) ? RecomputedId(prefix, batch) : batch;
         // Reprocessing and a restored backup repeat a result under another NUMBER.
         var original = related.FirstOrDefault(
             stored => !stored.IsRecomputed && stored.Id.StartsWith($"{prefix}#", StringComparison.Ordinal) && Repeats(result, stored));
         return original?.Id ?? NextId(prefix, related);
     }
+
+    // After a switch of brokers, a record of the same partition and time has another offset. Only its result shows that it is the same record.
+    private static StationResult? OnOtherBrokers(StationResult result, string prefix, IReadOnlyList<StationResult> related) => related.FirstOrDefault(stored =>
+    {
+        var isOfPartition = stored.BatchId?.StartsWith(prefix, StringComparison.Ordinal) == true;
+        var hasOtherShift = isOfPartition && OffsetNumbering.ShiftIn(stored.BatchId!) != OffsetNumbering.ShiftIn(result.BatchId!);
+        return hasOtherShift && (result.IsRecomputed || result.Json.Span.SequenceEqual(stored.Json.Span));
+    });
 
     private static string SingleResultId(StationResult result, IReadOnlyList<StationResult> related) => result.IsRecomputed
         ? RecomputedId("", result.ResultId ?? "1")

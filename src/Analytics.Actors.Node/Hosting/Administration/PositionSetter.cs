@@ -40,7 +40,7 @@ internal sealed class PositionSetter(CurrentSettings current, ICheckpointStore s
         foreach (var chosenPartition in chosen)
         {
             var row = stored.GetValueOrDefault(chosenPartition) ?? new PartitionRow(chosenPartition, count, 0);
-            var next = await lookup.FindAsync(chosenPartition, to).ConfigureAwait(false);
+            var next = settings.Numbering.Shift + await lookup.FindAsync(chosenPartition, to).ConfigureAwait(false);
             rows.Add(row.At(new PartitionPosition(chosenPartition, next, -1, 0)) with
             {
                 Incarnation = row.Incarnation + 1,

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Kafka;
 
 namespace Analytics.Actors.Node.Hosting.Consuming;
@@ -9,7 +10,7 @@ namespace Analytics.Actors.Node.Hosting.Consuming;
 /// is in use. Two databases in one group would both process every record.
 /// </summary>
 /// <param name="Store">The id of the cluster's store.</param>
-/// <param name="AtMs">The commit time according to the node's clock.</param>
+/// <param name="AtMs">The commit time according to the node's clock, or 0 after a graceful stop.</param>
 /// <param name="EveryMs">The interval at which the metadata is refreshed.</param>
 internal sealed record GroupClaim(string Store, string Node, long AtMs, long EveryMs)
 {
@@ -26,9 +27,33 @@ internal sealed record GroupClaim(string Store, string Node, long AtMs, long Eve
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Cluster { get; init; }
 
+    /// <summary>The session of the node's process. Releases before 0.10 do not write it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Session { get; init; }
+
+    /// <summary>What the store adds to the offsets of the brokers. Commands that read Kafka without the store need it for batch ids.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long Shift { get; init; }
+
+    [JsonIgnore]
     public long GoneAfterMs => MaxMissed * EveryMs;
 
     public bool IsFresh(long nowMs) => Math.Abs(nowMs - AtMs) < GoneAfterMs;
+
+    /// <summary>
+    /// Returns true if the claim is fresh and its node writes to another database. A copy of a database can have the same id as its original, but it
+    /// does not get the heartbeats of the original's nodes.
+    /// </summary>
+    /// <param name="row">The row of the claim's node in this store, or null if it has none.</param>
+    public bool IsForeign(string storeId, NodeRow? row, long nowMs)
+    {
+        if (!IsFresh(nowMs)) return false;
+        if (Store != storeId || row is null) return true;
+        var isSameProcess = Session is null || Session == row.Entry.Session;
+        var hasHeartbeatsUntilClaim = row.AgeMs <= Math.Max(0, nowMs - AtMs) + NodeRow.VanishedAfterMs;
+        var isOfPredecessor = AtMs <= row.Entry.StartedMs;
+        return !(isSameProcess && hasHeartbeatsUntilClaim) && !isOfPredecessor;
+    }
 
     public override string ToString() => JsonSerializer.Serialize(this);
 
@@ -45,13 +70,10 @@ internal sealed record GroupClaim(string Store, string Node, long AtMs, long Eve
         }
     }
 
-    /// <summary>Returns the fresh claims of clusters that use a different store.</summary>
-    public static async Task<IReadOnlyList<GroupClaim>> OthersAsync(
-        PositionLookup lookup, IReadOnlyCollection<string> topics, Func<string, bool> isOurs, TimeProvider time)
+    /// <summary>Returns the distinct claims in the first partitions of the topics.</summary>
+    public static async Task<IReadOnlyList<GroupClaim>> ReadAsync(PositionLookup lookup, IEnumerable<string> topics)
     {
-        var now = time.GetUtcNow().ToUnixTimeMilliseconds();
         var metadata = await lookup.OffsetMetadataAsync([.. topics.Select(topic => new Core.TopicPartition(topic, 0))]).ConfigureAwait(false);
-        return [.. metadata.Select(committed => committed.Note).Distinct().Select(Parse).OfType<GroupClaim>()
-            .Where(claim => !isOurs(claim.Store) && claim.IsFresh(now))];
+        return [.. metadata.Select(committed => committed.Note).Distinct().Select(Parse).OfType<GroupClaim>()];
     }
 }

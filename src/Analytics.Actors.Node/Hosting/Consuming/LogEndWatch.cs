@@ -10,7 +10,9 @@ namespace Analytics.Actors.Node.Hosting.Consuming;
 /// Reports the log end offsets of the source partitions to the shards, every two seconds and on request. Merges and idle timers need them to tell
 /// a partition without records from one whose records are still unread. The watch does not depend on the store.
 /// </summary>
-internal sealed class LogEndWatch(PositionLookup lookup, Action<LogEndsSeen> post, Action<string> warn, bool isAligning, TimeProvider time) : IAsyncDisposable
+/// <param name="shift">The difference between the stored offsets and those of the brokers.</param>
+internal sealed class LogEndWatch(PositionLookup lookup, long shift, Action<LogEndsSeen> post, Action<string> warn, bool isAligning, TimeProvider time)
+    : IAsyncDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
@@ -65,7 +67,8 @@ internal sealed class LogEndWatch(PositionLookup lookup, Action<LogEndsSeen> pos
     {
         var askedMs = time.GetUtcNow().ToUnixTimeMilliseconds();
         var known = await lookup.ReachableEndsAsync(current.Partitions, mayRefresh: isPeriodic).ConfigureAwait(false);
-        var offsets = current.Partitions.ToDictionary(partition => partition, partition => known.GetValueOrDefault(partition, LogEnds.Unknown));
+        var offsets = current.Partitions.ToDictionary(
+            partition => partition, partition => known.TryGetValue(partition, out var end) ? shift + end : LogEnds.Unknown);
         post(new LogEndsSeen(new LogEnds(offsets, askedMs) { Version = current.Version, Unread = current.Unread, IsAligning = isAligning }, isPeriodic));
     }
 

@@ -11,7 +11,7 @@ namespace Analytics.Actors.Node.Hosting.Consuming;
 
 /// <summary>
 /// One assignment of a source partition to a consumer. It builds runs (consecutive records of one partition) from the fetched records on the consumer's
-/// thread, and passes them to the fetch hub.
+/// thread, and passes them to the fetch hub. The consumer reports offsets of the brokers, and everything after this class has stored offsets.
 /// </summary>
 /// <param name="take">Receives the runs.</param>
 /// <param name="schemas">Decodes schema registry formats. Null if no registry is configured.</param>
@@ -40,6 +40,9 @@ internal sealed class PartitionFeed(
     /// <summary>True if a transform reads headers in any configuration version that applies from the first offset on.</summary>
     public bool WantsHeaders => wantsHeaders ??= opening.Rules.Rules.Any(rules => NeedsHeadersAt(Math.Max(rules.FromOffset, next)));
 
+    // The position may lie in a gap of the numbering, and no record may follow for a long time.
+    public void OnAssigned() => OnSkipped(opening.Partition, opening.Numbering.BrokerPosition(next));
+
     public void OnRecords(RecordRun run)
     {
         if (isWaiting)
@@ -48,6 +51,9 @@ internal sealed class PartitionFeed(
             return;
         }
 
+        var numbering = opening.Numbering;
+        var fetchedTo = numbering.StoredPosition(run.Records[^1].Offset + 1);
+        if (numbering.Shift > 0) run.Renumber(numbering, fetcher.Runs.SettingsAt(opening, next).ShardCount);
         for (var index = 0; index < run.Headers?.Count; index++)
             if (NeedsHeadersAt(run.Records[index].Offset)) run.AttachHeaders(index);
 
@@ -55,13 +61,10 @@ internal sealed class PartitionFeed(
         var records = schemas?.Decode(run.Records, opening.Incarnation, offset => fetcher.Runs.SettingsAt(opening, offset), out missing) ?? run.Records;
         // The rest is fetched again. Its share of the buffer is released before the loop's thread receives the other records.
         if (records.Count < run.Records.Count) run.Records[^1].Chunk?.Release(run.Records.Count - records.Count);
-        if (records.Count > 0)
-        {
-            owner.Count(this, records);
-            var last = records[^1].Offset + 1;
-            Read(records, last, Math.Max(last, run.End ?? last));
-        }
-
+        if (records.Count > 0) owner.Count(this, records);
+        var to = records.Count < run.Records.Count ? run.Records[records.Count].Offset : fetchedTo;
+        var hasProgressed = records.Count > 0 || missing is null;
+        if (hasProgressed) Read(records, to, Math.Max(to, numbering.Shift + run.End ?? to));
         run.ReleaseList();
         isWaiting = missing is not null;
         if (missing is { } schema) _ = owner.AwaitSchemaAsync(this, schema, next);
@@ -69,12 +72,14 @@ internal sealed class PartitionFeed(
 
     public void OnSkipped(TopicPartition partition, long offset)
     {
-        if (!isWaiting) Read([], offset, offset);
+        var to = opening.Numbering.StoredPosition(offset);
+        if (!isWaiting && to > next) Read([], to, to);
     }
 
     public void OnOutOfRange(TopicPartition partition, long position) => owner.Reopen(partition);
 
-    public void OnHandover(TopicPartition partition, long next, bool hasMore) => owner.Move(this, next, hasMore);
+    public void OnHandover(TopicPartition partition, long next, bool hasMore) =>
+        owner.Move(this, opening.Numbering.StoredPosition(next), hasMore);
 
     // The only reader of a keyed partition splits every record with the newest rules.
     private bool NeedsHeadersAt(long offset) =>

@@ -1,6 +1,8 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Routing;
+using Analytics.Actors.Engine.Shards;
+using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Hosting.Loop;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
 
@@ -26,7 +28,13 @@ internal sealed class ReadProgress(ShardRouter? shards, SourceConsumers? consume
             .ConfigureAwait(false);
         var running = current.Select(position => position.Shard).ToHashSet();
         return await Task.WhenAll(opener.SlowestPositions(current).Where(slowest => running.Contains(settings().ReporterOf(slowest.Partition)))
-            .Select(async slowest => (slowest.Partition, slowest.Next, await consumers.EndOf(slowest.Partition).ConfigureAwait(false)))).ConfigureAwait(false);
+            .Select(WithEndAsync)).ConfigureAwait(false);
+
+        async Task<(TopicPartition, long, long?)> WithEndAsync(PartitionOffset slowest)
+        {
+            var end = await consumers.EndOf(slowest.Partition).ConfigureAwait(false);
+            return (slowest.Partition, slowest.Next, slowest.Next + end - opener.BrokerPosition(slowest.Partition, slowest.Next));
+        }
     }
 
     /// <summary>Returns how many offsets of warm history follow this position.</summary>
@@ -44,7 +52,7 @@ internal sealed class ReadProgress(ShardRouter? shards, SourceConsumers? consume
         if (shards is null || consumers is null || opener is null) return Array.Empty<(string, long)>().ToLookup(_ => default(ShardId));
         var positions = await shards.SelectManyAsync(shard => opener.Opened
             .Where(partition => (settings().ReaderOf(partition) ?? shard.Id) == shard.Id)
-            .Select(partition => (Shard: shard.Id, Partition: partition, Next: shard.PositionOf(partition)))).ConfigureAwait(false);
+            .Select(partition => (Shard: shard.Id, Partition: partition, Next: BrokerPositionOf(shard, partition)))).ConfigureAwait(false);
         var ends = new Dictionary<TopicPartition, long?>();
         foreach (var partition in positions.Select(position => position.Partition).Distinct())
             ends[partition] = await consumers.EndOf(partition).ConfigureAwait(false);
@@ -52,5 +60,8 @@ internal sealed class ReadProgress(ShardRouter? shards, SourceConsumers? consume
         return positions.GroupBy(position => (position.Shard, position.Partition.Topic)).ToLookup(
             topic => topic.Key.Shard,
             topic => (topic.Key.Topic, topic.Sum(position => Math.Max(0, (ends[position.Partition] ?? 0) - (position.Next ?? 0)))));
+
+        long? BrokerPositionOf(Shard shard, TopicPartition partition) =>
+            shard.PositionOf(partition) is { } next ? opener.BrokerPosition(partition, next) : null;
     }
 }

@@ -98,7 +98,7 @@ internal sealed class SourceConsumers(
         }
     }
 
-    /// <summary>Returns a partition's high watermark as of the last fetch, or null if it is unknown.</summary>
+    /// <summary>Returns a partition's high watermark on the brokers as of the last fetch, or null if it is unknown.</summary>
     public Task<long?> EndOf(TopicPartition partition)
     {
         lock (gate) return assignments.TryGetValue((partition, FetchStream.Front), out var feed)
@@ -142,7 +142,7 @@ internal sealed class SourceConsumers(
         var fetcher = FetcherOf(channel, role);
         var feed = new PartitionFeed(request, fetcher, this, take, schemas);
         assignments[(request.Opening.Partition, request.Stream)] = feed;
-        _ = fetcher.Consumer.Assign(request.Opening.Partition, request.From, feed, hasMore);
+        _ = fetcher.Consumer.Assign(request.Opening.Partition, request.Opening.Numbering.BrokerPosition(request.From), feed, hasMore);
     }
 
     /// <summary>

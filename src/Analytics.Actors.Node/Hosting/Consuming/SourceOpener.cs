@@ -9,6 +9,7 @@ using Analytics.Actors.Engine.Positions;
 using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Engine.Sources;
 using Analytics.Actors.Kafka;
+using Analytics.Actors.Node.Hosting.Brokers;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Hosting.Reconfiguration;
@@ -52,7 +53,8 @@ internal sealed class SourceOpener : IAsyncDisposable
     private readonly ConfigurationVersions versions;
     private readonly ShardRouter shards;
     private readonly NodeObserver observer;
-    private readonly string node;
+    private readonly BrokerGuard brokers;
+    private readonly ClaimWatch claims;
     private readonly TimeSpan commitInterval;
     private readonly TimeProvider time;
     private readonly bool alignsShards;
@@ -90,8 +92,8 @@ internal sealed class SourceOpener : IAsyncDisposable
 
     public SourceOpener(
         ShardSettings settings, IReadOnlyList<SourceTopic> topics, ICheckpointStore store, PositionLookup lookup, ConfigurationVersions versions,
-        ShardRouter shards, NodeObserver observer,
-        string node, TimeSpan commitInterval, TimeProvider time, bool alignsShards = false)
+        ShardRouter shards, NodeObserver observer, BrokerGuard brokers, ClaimWatch claims,
+        TimeSpan commitInterval, TimeProvider time, bool alignsShards = false)
     {
         this.store = store;
         this.lookup = lookup;
@@ -100,11 +102,12 @@ internal sealed class SourceOpener : IAsyncDisposable
         this.versions = versions;
         this.shards = shards;
         this.observer = observer;
-        this.node = node;
+        this.brokers = brokers;
+        this.claims = claims;
         this.commitInterval = commitInterval < GroupClaim.IntervalMax ? commitInterval : GroupClaim.IntervalMax;
         this.time = time;
         this.alignsShards = alignsShards;
-        Ends = new LogEndWatch(lookup, message => shards.Post(message), observer.Warn, alignsShards, time);
+        Ends = new LogEndWatch(lookup, settings.Numbering.Shift, message => shards.Post(message), observer.Warn, alignsShards, time);
         this.settings = settings;
         Use(settings, topics);
     }
@@ -128,6 +131,10 @@ internal sealed class SourceOpener : IAsyncDisposable
 
     /// <summary>Returns the settings by which a configuration version splits records. They are available for every version that an opening refers to.</summary>
     public ShardSettings SettingsOf(long version) => known[version];
+
+    /// <summary>Translates a position in an open partition into an offset of the brokers.</summary>
+    public long BrokerPosition(TopicPartition partition, long next) =>
+        (openings.GetValueOrDefault(partition)?.Numbering ?? new OffsetNumbering(settings.Numbering.Shift)).BrokerPosition(next);
 
     /// <summary>Returns how many offsets of warm history follow this position.</summary>
     public long WarmAfter(TopicPartition partition, long next) => Math.Max(0, (openings.GetValueOrDefault(partition)?.WarmUntil ?? 0) - next);
@@ -166,7 +173,7 @@ internal sealed class SourceOpener : IAsyncDisposable
         {
             // Clear the group claim. Nodes that keep running claim the group again.
             if (committedAt is not null && PositionsToCommit() is { Count: > 0 } least)
-                await lookup.CommitAsync(least, embeddedId is null ? "" : Claim(atMs: 0, everyMs: 0)).ConfigureAwait(false);
+                await lookup.CommitAsync(least, Claim(atMs: 0, everyMs: 0)).ConfigureAwait(false);
         }
         catch (BrokerUnavailableException)
         {
@@ -341,6 +348,8 @@ internal sealed class SourceOpener : IAsyncDisposable
         Dictionary<TopicPartition, object> requests, Dictionary<TopicPartition, PartitionRow> rows, IReadOnlyDictionary<string, int> counted,
         GroupOffsets groups)
     {
+        // The rows were read before, so a row of brokers that another node has adopted is never opened on these.
+        await brokers.RefreshAsync(stopping.Token).ConfigureAwait(false);
         var ids = await lookup.TopicIdsAsync([.. requests.Keys.Select(partition => partition.Topic).Distinct(StringComparer.Ordinal)]).ConfigureAwait(false);
         var partitions = requests.Keys.Where(partition => ids.ContainsKey(partition.Topic)).ToList();
         // Include the uncommitted positions of this node's shards, because the log may have lost exactly the records read since the last checkpoint.
@@ -359,16 +368,15 @@ internal sealed class SourceOpener : IAsyncDisposable
             Start = topics[partition.Topic].Start,
         });
         // Query the logs after the positions, so that no position is beyond the end of an intact log.
-        var logs = await lookup.ReadAsync(facts.ToDictionary(fact => fact.Key, fact => SourceIncarnation.PositionToVerify(fact.Value)?.Next - 1))
-            .ConfigureAwait(false);
+        var logs = await lookup.ReadAsync(facts.ToDictionary(fact => fact.Key, fact => OffsetToVerify(fact.Value))).ConfigureAwait(false);
         List<ResumePoint> points = [];
         foreach (var (partition, log) in logs)
         {
-            var known = facts[partition] with { Log = log.Log, Found = log.Found };
-            var row = known.Row ?? new PartitionRow(partition, counted.GetValueOrDefault(partition.Topic), 0);
+            var row = facts[partition].Row ?? new PartitionRow(partition, counted.GetValueOrDefault(partition.Topic), 0);
+            var known = facts[partition] with { Log = NumberingOf(row).StoredRange(log.Log), Found = log.Found };
             try
             {
-                points.Add(await ResolveAsync(row, known, groups).ConfigureAwait(false));
+                points.Add(await ResolveAsync(row, known, log.Log, groups).ConfigureAwait(false));
             }
             catch (BrokerUnavailableException)
             {
@@ -391,9 +399,10 @@ internal sealed class SourceOpener : IAsyncDisposable
         foreach (var index in Enumerable.Range(0, points.Count).OrderBy(index => points[index].Row.WarmUntil < 0))
         {
             var (row, known, skipTo, gap) = points[index];
-            var opened = new SourceOpening(row.Partition, row.Incarnation, row.Next, known.Log.Low, skipTo,
-                rules[index])
+            var numbering = NumberingOf(row);
+            var opened = new SourceOpening(row.Partition, row.Incarnation, row.Next, numbering.StoredRange(logs[row.Partition].Log).Low, skipTo, rules[index])
             {
+                Numbering = numbering,
                 Barrier = alignsShards ? SourceIncarnation.Barrier(known, row, skipTo) : null, Reader = settings.ReaderOf(row.Partition),
                 IsSetByOperator = row.GapReason.StartsWith(GapMessages.SetBy, StringComparison.Ordinal), WarmUntil = row.WarmUntil,
             };
@@ -407,26 +416,35 @@ internal sealed class SourceOpener : IAsyncDisposable
         }
     }
 
-    private async Task<ResumePoint> ResolveAsync(PartitionRow row, IncarnationFacts facts, GroupOffsets groups)
+    private OffsetNumbering NumberingOf(PartitionRow row) => settings.Numbering.Of(row.Source);
+
+    private long? OffsetToVerify(IncarnationFacts facts) =>
+        SourceIncarnation.PositionToVerify(facts) is { } position ? NumberingOf(facts.Row!).BrokerOffsetOf(position.Next - 1) : null;
+
+    /// <param name="log">The range of the log in offsets of the brokers, which all lookups use.</param>
+    private async Task<ResumePoint> ResolveAsync(PartitionRow row, IncarnationFacts facts, LogRange log, GroupOffsets groups)
     {
+        var shift = settings.Numbering.Shift;
         switch (SourceIncarnation.Decide(facts))
         {
             case IncarnationDecision.Continue(var same):
-                return await KeepAsync(same with { IsSeekRequested = false }, facts).ConfigureAwait(false);
+                return await KeepAsync(same with { IsSeekRequested = false }, facts, log).ConfigureAwait(false);
             case IncarnationDecision.First(var at, var incarnation):
                 var start = starts.GetValueOrDefault(row.Partition.Topic);
-                var first = await topicStarts.FirstOffsetAsync(row.Partition, at, start, facts.Log, groups).ConfigureAwait(false);
+                var first = await topicStarts.FirstOffsetAsync(row.Partition, at, start, log, groups).ConfigureAwait(false);
                 var begun = row with { Incarnation = incarnation, Next = first, TopicId = facts.TopicId, LastTimestampMs = -1, LastChecksum = 0 };
                 // Retention may have removed records while the partition was waiting to be opened.
-                if (first < facts.Log.Low) return await KeepAsync(begun, facts).ConfigureAwait(false);
+                if (first < log.Low) return await KeepAsync(begun.ShiftedBy(shift), facts, log).ConfigureAwait(false);
                 var warmMs = topics.GetValueOrDefault(row.Partition.Topic)?.WarmMs ?? 0;
-                return new ResumePoint(await warmStart.AddWarmRecordsAsync(begun, at, start?.AtMs, warmMs, facts.Log).ConfigureAwait(false), facts);
-            case IncarnationDecision.Restart(var reason, var from, var begin, var incarnation) decided:
+                var warmed = await warmStart.AddWarmRecordsAsync(begun, at, start?.AtMs, warmMs, log).ConfigureAwait(false);
+                return new ResumePoint(warmed.ShiftedBy(shift), facts);
+            case IncarnationDecision.Restart(var reason, var from, var chosen, var incarnation) decided:
+                var begin = NumberingOf(row).RestartOffset(chosen, log);
                 if (decided.NewerThanMs is { } last and >= 0
                     && await lookup.FindTimeAsync(row.Partition, RecordTimestamp.Read(last) + 1).ConfigureAwait(false) is { IsExact: true } newer)
                     begin = Math.Min(begin, newer.Offset);
-                var restarted = WithGap(row, from, begin, GapMessages.Explain(reason, facts.Log))
-                    with { Incarnation = incarnation, Next = begin, TopicId = facts.TopicId };
+                var restarted = WithGap(row, from, shift + begin, GapMessages.Explain(reason, log))
+                    with { Incarnation = incarnation, Next = shift + begin, TopicId = facts.TopicId };
                 return new ResumePoint(restarted with { LastTimestampMs = -1, LastChecksum = 0, IsSeekRequested = false }, facts, Gap: reason);
             case var other:
                 throw new InvalidOperationException($"Unsupported resume decision: {other}.");
@@ -434,7 +452,7 @@ internal sealed class SourceOpener : IAsyncDisposable
     }
 
     // If retention has removed a shard's position, the shard resumes according to the topic's policy, or waits for an operator.
-    private async Task<ResumePoint> KeepAsync(PartitionRow row, IncarnationFacts facts)
+    private async Task<ResumePoint> KeepAsync(PartitionRow row, IncarnationFacts facts, LogRange log)
     {
         var least = SourceIncarnation.LowestOffset(facts, row);
         if (least >= facts.Log.Low) return new ResumePoint(row.IsStopped ? row with { GapFrom = -1, GapReason = "", GapAtMs = -1 } : row, facts);
@@ -443,10 +461,10 @@ internal sealed class SourceOpener : IAsyncDisposable
         // Retention may pass an offset that an operator has just set. A shard that has read nothing since then resumes at the log start offset.
         if (row.GapReason.StartsWith(GapMessages.SetBy, StringComparison.Ordinal) && least <= row.GapTo)
             return new ResumePoint(WithGap(row, row.GapFrom, facts.Log.Low, row.GapReason), facts, facts.Log.Low, GapReason.Operator);
-        var reason = GapMessages.Explain(GapReason.Trimmed, facts.Log);
+        var reason = GapMessages.Explain(GapReason.Trimmed, log);
         var policy = topics.TryGetValue(row.Partition.Topic, out var topic) ? topic.OutOfRange : new StartPosition(StartKind.Stop);
         if (policy.Kind == StartKind.Stop) return new ResumePoint(row.IsStopped ? row : WithGap(row, least, -1, reason), facts);
-        var target = await lookup.FindAsync(row.Partition, policy, facts.Log).ConfigureAwait(false);
+        var target = NumberingOf(row).StoredPosition(await lookup.FindAsync(row.Partition, policy, log).ConfigureAwait(false));
         return new ResumePoint(WithGap(row, least, target, reason), facts, target, GapReason.Trimmed);
     }
 
@@ -470,18 +488,23 @@ internal sealed class SourceOpener : IAsyncDisposable
     // Only the node that runs shard 0 commits the offsets to the consumer group.
     private async Task CommitAsync()
     {
-        if (committedAt is { } at && time.GetElapsedTime(at) < commitInterval) return;
+        // Two clusters may commit at the same moments, so that only one sees the other's claim. That one then claims in every poll.
+        var isDue = committedAt is not { } at || time.GetElapsedTime(at) >= commitInterval || claims.HasSeenRival;
+        if (!isDue) return;
         if (!await shards.AskShard(new ShardId(0), shard => shard is not null).WaitAsync(stopping.Token).ConfigureAwait(false)) return;
         if (PositionsToCommit() is not { Count: > 0 } least) return;
         committedAt = time.GetTimestamp();
+        await claims.CheckAsync(topics.Keys).ConfigureAwait(false);
         // Only a poll renews the claim, however short the commit interval is.
         var everyMs = (long)Math.Max(commitInterval.TotalMilliseconds, Interval.TotalMilliseconds);
         await lookup.CommitAsync(least, Claim(time.GetUtcNow().ToUnixTimeMilliseconds(), everyMs)).ConfigureAwait(false);
     }
 
-    private List<PartitionOffset> PositionsToCommit() => SlowestPositions().FindAll(least => embeddedId is null || !unopened.ContainsKey(least.Partition));
+    private List<PartitionOffset> PositionsToCommit() => SlowestPositions()
+        .FindAll(least => embeddedId is null || !unopened.ContainsKey(least.Partition))
+        .ConvertAll(least => least with { Next = BrokerPosition(least.Partition, least.Next) });
 
-    private string Claim(long atMs, long everyMs) => new GroupClaim(settings.StoreId, node, atMs, everyMs) { Cluster = embeddedId }.ToString();
+    private string Claim(long atMs, long everyMs) => (claims.Own(atMs, everyMs) with { Cluster = embeddedId, Shift = settings.Numbering.Shift }).ToString();
 
     /// <summary>The position at which reading of a partition resumes.</summary>
     /// <param name="SkipTo">The offset at which shards resume if their own offset is no longer in the log.</param>

@@ -17,7 +17,9 @@ internal sealed record TopicStart(long AtMs, string TopicId, IReadOnlyList<long?
 {
     public static TopicStart FromRule(string rule) => JsonSerializer.Deserialize<TopicStart>(rule)!;
 
-    public RoutingRule ToRule(string topic) => new($"start {topic}", JsonSerializer.Serialize(this));
+    public static string TopicOf(RoutingRule rule) => rule.Name[RoutingRule.StartPrefix.Length..];
+
+    public RoutingRule ToRule(string topic) => new(RoutingRule.StartPrefix + topic, JsonSerializer.Serialize(this));
 
     /// <summary>Returns true if the partition was added, or its topic was created or re-created, after this moment.</summary>
     public bool Precedes(int partition, string topicId) => partition >= Ends?.Count || (TopicId.Length > 0 && topicId.Length > 0 && TopicId != topicId);

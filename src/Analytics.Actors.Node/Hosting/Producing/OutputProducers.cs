@@ -37,7 +37,7 @@ internal sealed class OutputProducers(KafkaClientOptions options, Func<IReadOnly
     {
         var producer = PartitionProducer.WithoutGaps(options, batchBytes, log);
         FetchLeaders(producer);
-        return producer;
+        return OnOwnBrokers(producer);
     }
 
     public PartitionProducer CreateTransactional(string id)
@@ -45,7 +45,7 @@ internal sealed class OutputProducers(KafkaClientOptions options, Func<IReadOnly
         var producer = PartitionProducer.Transactional(options, id, batchBytes, log);
         // Without a connection, librdkafka postpones the search for the transaction coordinator by 500 ms.
         foreach (var topic in topics().Take(1)) producer.FetchMetadata(topic, TimeSpan.FromSeconds(1));
-        return producer;
+        return OnOwnBrokers(producer);
     }
 
     public void FetchLeaders(PartitionProducer producer)
@@ -59,5 +59,12 @@ internal sealed class OutputProducers(KafkaClientOptions options, Func<IReadOnly
     public void OnFailed(SendOutcome outcome)
     {
         if (outcome.IsTooLarge) batchBytes = Math.Max(MinBatchBytes, batchBytes / 2);
+    }
+
+    private static PartitionProducer OnOwnBrokers(PartitionProducer producer)
+    {
+        if (producer.ClusterRefusal is not { } refusal) return producer;
+        producer.Dispose();
+        throw new BrokerUnavailableException(refusal);
     }
 }

@@ -23,7 +23,8 @@ internal sealed record FoundTopics(
 internal sealed class OutputTopics(string group, KafkaClientOptions kafka, ClientLog log)
 {
     // The partition count of a new output or dead-letter topic. The embedded broker creates topics on request only with this count.
-    private const int Partitions = MockCluster.DefaultPartitions;
+    /// <summary>The partition count of a topic that a node creates.</summary>
+    public const int Partitions = MockCluster.DefaultPartitions;
 
     /// <summary>Returns whether shards that run this pipeline write to the topic.</summary>
     public bool IsWritten(string topic, PipelineConfiguration pipeline) => Written(pipeline).Contains(topic);

@@ -56,6 +56,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         var isExplained = store == Failing || waitsFor is not null;
         var consumer = Consumer(conditions, isStarting, waitsFor is not null, critical, minor);
         var producer = Producer(conditions, waitsFor is not null, critical, minor);
+        if (conditions.RivalCluster is { } rival) minor.Add(rival);
         if (node.Observer.StoreLoss is { } loss) minor.Add(loss);
         minor.AddRange(view.Outages.Select(outage => outage.Text));
         var stuck = modules.Pool?.Stuck ?? [];
@@ -302,7 +303,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         var brokers = $"Kafka at {node.Options.Kafka.BootstrapServers}";
         // A starting node is not unhealthy for this reason, because it has nothing to lose yet.
         (isStarting || away < StalledAfter ? minor : critical).Add(
-            $"Waiting for {brokers}, which has been unreachable for {away.TotalSeconds:0} s.");
+            conditions.ForeignBrokers ?? $"Waiting for {brokers}, which has been unreachable for {away.TotalSeconds:0} s.");
         return brokers;
     }
 

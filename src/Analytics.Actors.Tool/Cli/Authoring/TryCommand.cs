@@ -5,6 +5,7 @@ using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Engine.Positions;
 using Analytics.Actors.Engine.Replays;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Configuration.PipelineTables;
@@ -170,7 +171,7 @@ internal sealed class TryCommand
         using var target = isRecorded || parse.GetValue(at) is null ? null
             : await kafka.FindAsync(parse, "analytics-try", cancellation, parse.GetValue(set)).ConfigureAwait(false);
         var nowMs = context.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        var log = target is null ? null : new KafkaRecordSource(target, nowMs, error);
+        var log = target is null ? null : new KafkaRecordSource(target with { OffsetShift = OffsetNumbering.ShiftIn(parse.GetValue(at)!) }, nowMs, error);
         var configured = target?.Pipeline ?? InputFiles.Pipeline(options.Pipeline);
         if (!configured.Modules.ContainsKey(wanted))
             throw new BadArgumentsException(

@@ -81,6 +81,7 @@ internal sealed class RecomputeCommand
         using var found = await kafka.FindAsync(parse, "analytics-recompute", cancellation).ConfigureAwait(false);
         using var downloaded = parse.GetValue(deployed) ? new PrivateFolder() : null;
         var target = downloaded is null ? found : await CodeDownload.UseDeployedAsync(found, downloaded.Path, cancellation).ConfigureAwait(false);
+        target = target with { OffsetShift = await OffsetShifts.ReadAsync(target, parse.GetValue(publish) ? error : TextWriter.Null).ConfigureAwait(false) };
         var nowMs = context.Time.GetUtcNow().ToUnixTimeMilliseconds();
         var range = times.Read(parse, target.Pipeline.TimeZone, nowMs);
         if (range.SinceMs > nowMs) throw new BadArgumentsException($"--since {parse.GetValue(times.Since)}: The time is in the future.");

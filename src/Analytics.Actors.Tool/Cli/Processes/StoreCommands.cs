@@ -33,6 +33,7 @@ internal static class StoreCommands
         await output.WriteLineAsync(
             $"store id {found.StoreId}{earlier}, group {found.Group}, schema version {found.SchemaVersion}, {found.Shards.Count} shards")
             .ConfigureAwait(false);
+        if (found.KafkaCluster is { } cluster) await output.WriteLineAsync($"Kafka cluster {cluster}").ConfigureAwait(false);
         await output.WriteLineAsync("shard           epoch  checkpoint  owner").ConfigureAwait(false);
         foreach (var shard in found.Shards)
         {
@@ -135,7 +136,7 @@ internal static class StoreCommands
 
     private static IStoreAdministration Connect(string? config, IReadOnlyList<string> settings) => Read(config, settings).Store.Connect();
 
-    private static NodeOptions Read(string? config, IReadOnlyList<string> settings)
+    internal static NodeOptions Read(string? config, IReadOnlyList<string> settings)
     {
         var reading = NodeConfiguration.Read(config, NodeConfiguration.ProcessEnvironment(), settings);
         return reading.Require();
@@ -148,6 +149,7 @@ internal static class StoreCommands
         ["store_id"] = store.StoreId,
         ["earlier_ids"] = new JsonArray([.. store.EarlierIds.Select(id => (JsonNode)id)]),
         ["group"] = store.Group,
+        ["kafka_cluster"] = store.KafkaCluster,
         ["schema_version"] = store.SchemaVersion,
         ["shards"] = new JsonArray([.. store.Shards.Select(shard => (JsonNode)new JsonObject
         {

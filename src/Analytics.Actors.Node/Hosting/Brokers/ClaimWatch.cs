@@ -1,0 +1,75 @@
+using Analytics.Actors.Engine.Cluster;
+using Analytics.Actors.Kafka;
+using Analytics.Actors.Node.Hosting.Consuming;
+using Analytics.Actors.Node.Membership;
+
+namespace Analytics.Actors.Node.Hosting.Brokers;
+
+/// <summary>
+/// Finds clusters that use this node's group with another database, such as a restored copy or its original. A starting node waits for them to stop. A
+/// running cluster only reports them, because it cannot know which of the two is meant to run.
+/// </summary>
+internal sealed class ClaimWatch(NodeContext context, string storeId, ClusterRegistrar registrar, PositionLookup lookup)
+{
+    private readonly TimeProvider time = context.Dependencies.Time;
+    private volatile Rival? rival;
+
+    /// <summary>True if a recent check has found a foreign claim.</summary>
+    public bool HasSeenRival => Recent is not null;
+
+    /// <summary>Describes the other cluster that runs beside this one. Null if there is none.</summary>
+    public string? Problem => Recent is { IsRefreshed: true } seen ? Describe(seen.Claim) : null;
+
+    private Rival? Recent => rival is { } seen && time.GetElapsedTime(seen.SeenAt).TotalMilliseconds < seen.Claim.GoneAfterMs ? seen : null;
+
+    public GroupClaim Own(long atMs, long everyMs) => new(storeId, context.Options.NodeId, atMs, everyMs) { Session = registrar.Session };
+
+    /// <summary>Returns why a starting node must wait, or null.</summary>
+    /// <param name="predecessor">The row that this node's registration has replaced.</param>
+    public async Task<string?> WhyWaitAsync(IEnumerable<string> topics, NodeRow? predecessor)
+    {
+        var others = await ReadForeignAsync(topics, predecessor).ConfigureAwait(false);
+        if (others.Count == 0) return null;
+        var nodes = string.Join(", ", others.Select(other => other.Node).Distinct().Order(StringComparer.Ordinal));
+        return $"Node {nodes} of group \"{context.Options.Group}\" uses a different database than this node. Configure the same store or a different group. "
+            + "To test a restored copy, run \"analytics store switch-brokers --dry-run\" instead of a node. "
+            + $"This node starts when the other node has stopped, or {others.Max(other => other.GoneAfterMs) / 1_000} s after it was killed.";
+    }
+
+    /// <summary>Reads the claims before this node overwrites them.</summary>
+    public async Task CheckAsync(IEnumerable<string> topics)
+    {
+        var own = registrar.Rows.FirstOrDefault(row => row.Entry.Session == registrar.Session);
+        var newest = (await ReadForeignAsync(topics, own).ConfigureAwait(false)).MaxBy(claim => claim.AtMs);
+        if (newest is null || newest == rival?.Claim) return;
+        var wasReported = Problem is not null;
+        // A single claim may be the last one of a cluster that was killed.
+        rival = new Rival(newest, time.GetTimestamp(), IsRefreshed: HasSeenRival);
+        if (!wasReported && Problem is { } problem) context.Observer.Warn(problem);
+    }
+
+    private async Task<List<GroupClaim>> ReadForeignAsync(IEnumerable<string> topics, NodeRow? rowOfThisId)
+    {
+        IReadOnlyList<GroupClaim> claims;
+        try
+        {
+            claims = await GroupClaim.ReadAsync(lookup, topics).ConfigureAwait(false);
+        }
+        catch (BrokerUnavailableException)
+        {
+            // If the group cannot be queried, no other node can have published a claim in it either.
+            return [];
+        }
+
+        var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+        return [.. claims.Where(claim => claim.Session != registrar.Session && claim.IsForeign(storeId, RowOf(claim.Node), nowMs))];
+
+        NodeRow? RowOf(string node) => node == context.Options.NodeId ? rowOfThisId : registrar.Rows.FirstOrDefault(row => row.Entry.Node == node);
+    }
+
+    private string Describe(GroupClaim claim) =>
+        $"Node {claim.Node} also runs group \"{context.Options.Group}\" on these brokers, but with a different database (store id {claim.Store}). "
+        + "Both clusters upload every result. Stop the cluster that runs on a copy of the store.";
+
+    private sealed record Rival(GroupClaim Claim, long SeenAt, bool IsRefreshed);
+}

@@ -1,0 +1,38 @@
+using Analytics.Actors.Core;
+using Analytics.Actors.Engine.Brokers;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Positions;
+
+namespace Analytics.Actors.Storage.Brokers;
+
+/// <summary>What a switch of brokers reads from a stopped store.</summary>
+/// <param name="ClusterId">Null if the store has recorded none.</param>
+/// <param name="Sources">The partitions that have a position, ordered by topic and partition.</param>
+internal sealed record StoredSources(string Group, string? ClusterId, long Shift, IReadOnlyList<StoredSource> Sources)
+{
+    /// <summary>The current configuration version, or null if no node has stored one.</summary>
+    public required ConfigurationVersion? Configuration { get; init; }
+
+    /// <summary>The rules that record when the consumption of each topic began.</summary>
+    public required IReadOnlyList<RoutingRule> Starts { get; init; }
+
+    /// <summary>The partitions for which outputs wait in an outbox.</summary>
+    public required IReadOnlySet<TopicPartition> Destinations { get; init; }
+
+    /// <summary>The time of the last heartbeat of any node in Unix milliseconds, or null if the store has none.</summary>
+    public required long? LastUsedMs { get; init; }
+
+    /// <summary>Changes whenever a shard is taken over or commits, or the store is renewed.</summary>
+    public required long Revision { get; init; }
+}
+
+/// <summary>What a switch of brokers writes. A partition without a row here restarts at its first record.</summary>
+/// <param name="Revision">The <see cref="StoredSources.Revision"/> on which the switch is based.</param>
+internal sealed record BrokerSwitch(long Revision, string ClusterId, StoreNumbering Numbering, string By)
+{
+    public IReadOnlyList<PartitionRow> Rows { get; init; } = [];
+    public IReadOnlyList<ShardPosition> Positions { get; init; } = [];
+
+    /// <summary>Rules that replace those of the same name.</summary>
+    public IReadOnlyList<RoutingRule> Rules { get; init; } = [];
+}

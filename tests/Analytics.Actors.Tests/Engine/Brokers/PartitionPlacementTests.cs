@@ -1,0 +1,192 @@
+using System.Text;
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Records.Binary;
+using Analytics.Actors.Engine.Brokers;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Positions;
+
+namespace Analytics.Actors.Tests.Engine.Brokers;
+
+/// <summary>
+/// Tests where shards resume on a mirror. A mirror is written as words: a record is a value, optionally with "@SECOND" and "/KEY", and "-" is an offset
+/// without a record. A record's default time is the position of its letter in the alphabet.
+/// </summary>
+public sealed class PartitionPlacementTests
+{
+    private const long Shift = OffsetNumbering.ShiftStep, StartMs = 1_800_000_000_000;
+    private static readonly TopicPartition Partition = new("T", 0);
+
+    [Theory]
+    [InlineData("a b c d e", "c", "d e", true)]
+    [InlineData("c d", "c", "d", true)]
+    [InlineData("a - b - c - d", "b", "c d", true)]
+    [InlineData("a@1 b@1 c@1 d@1", "b@1", "c d", true)]
+    [InlineData("a@900 b@5 c@2 d@1 e@7", "c@2", "d e", true)]
+    // Repeats: around the position, after it, interrupted by another restart, and cut off at the end.
+    [InlineData("a b c d b c d e", "c", "d e", true)]
+    [InlineData("a b c d c d e", "a", "b c d e", true)]
+    [InlineData("a b c d b a b c d e", "c", "d e", true)]
+    [InlineData("a b c d a b", "c", "d", true)]
+    // A duplicate of the source is no repeat of the mirror.
+    [InlineData("a b c a d", "b", "c a d", true)]
+    [InlineData("a b c a d", "a", "d", false)]
+    [InlineData("a/1 a/2 b", "a", "b", false)]
+    // The mirror lags, starts late, is compacted or empty, or has an outlier.
+    [InlineData("a b e f", "d", "e f", false)]
+    [InlineData("e f", "c", "e f", false)]
+    [InlineData("a d", "b", "d", false)]
+    [InlineData("", "b", "", false)]
+    [InlineData("a x@900 b c f g y@1 h", "e", "f g y h", false)]
+    public void A_shard_resumes_after_its_record(string mirror, string last, string unread, bool isExact)
+    {
+        var placement = Place(mirror, Source(At(100, last)));
+
+        string.Join(' ', Read(mirror, placement, 100).Select(ValueOf)).ShouldBe(unread);
+        placement.IsExact.ShouldBe(isExact);
+        Read(mirror, placement, 100).ShouldAllBe(record => record.Offset >= Shift && record.BatchId == null);
+    }
+
+    [Fact]
+    public void Records_between_the_positions_keep_their_offsets_if_the_source_had_no_gaps()
+    {
+        const string Mirror = "a b - c b c d e";
+        var placement = Place(Mirror, Source(At(11, "a"), At(14, "d"), At(13, null)));
+
+        Read(Mirror, placement, 11).Select(record => (ValueOf(record), record.Offset, record.BatchId))
+            .ShouldBe([("b", 11, null), ("c", 12, null), ("d", 13, null), ("e", Shift + 7, null)]);
+        (placement.IsExact, placement.RepeatCount, placement.Backlog).ShouldBe((true, 2, 7));
+    }
+
+    [Fact]
+    public void Between_markers_only_the_records_of_open_batches_keep_their_ids_and_the_slowest_shard_owns_the_others()
+    {
+        const string Mirror = "a b c d e";
+        var source = Source(At(20, "e"), At(11, "a")) with { OpenRecords = [new OpenRecord(14, RecordOf("c", 0).TimestampMs)] };
+
+        var placement = Place(Mirror, source);
+
+        var records = Read(Mirror, placement, 11);
+        records.Single(record => record.BatchId is null).Offset.ShouldBe(14);
+        records.Select(record => record.Offset).ShouldBe([11, 14, 15, 16]);
+        records.Select(record => record.BatchId).OfType<string>().ShouldAllBe(id => Murmur2.Partition(id, 2) == 1 && OffsetNumbering.ShiftIn(id) == Shift);
+        placement.UnidentifiedCount.ShouldBe(0);
+    }
+
+    [Fact]
+    public void An_open_batch_that_fits_several_records_is_reported_and_gives_its_id_to_none()
+    {
+        const string Mirror = "a b@5 c@5 d@5 e@9";
+        var placement = Place(Mirror, Source(At(11, "a"), At(30, "e@9")) with { OpenRecords = [new OpenRecord(20, StartMs + 5_000)] });
+
+        Read(Mirror, placement, 11).ShouldAllBe(record => record.BatchId != null);
+        placement.UnidentifiedCount.ShouldBe(1);
+    }
+
+    [Theory]
+    [InlineData(0, null, "a b c d", true)]
+    [InlineData(50, 3L, "c d", false)]
+    public void A_shard_that_has_read_nothing_resumes_where_its_topic_began(long begin, long? second, string unread, bool isExact)
+    {
+        var source = Source(At(begin, null)) with { Row = new PartitionRow(Partition, 1, 0) { Next = begin } };
+
+        var placement = Place("a b c d", source.StartedAt(StartMs + (second * 1_000)));
+
+        string.Join(' ', Read("a b c d", placement, begin).Select(ValueOf)).ShouldBe(unread);
+        placement.IsExact.ShouldBe(isExact);
+        placement.TimedPositions.Count().ShouldBe(isExact ? 0 : 1);
+    }
+
+    [Fact]
+    public void Positions_that_nothing_supports_are_refused_until_an_operator_gives_a_time()
+    {
+        Should.Throw<PlacementException>(() => Place("a b", Source(At(7, null)))).Failure.ShouldBe(PlacementFailure.NothingKnown);
+        Should.Throw<PlacementException>(() => Place("a b c d", Source(At(7, "d")), limit: 3)).Failure.ShouldBe(PlacementFailure.LimitReached);
+        Should.Throw<PlacementException>(() => Place("a b c d", Source(At(1, "a"), At(3, "d")))).Failure.ShouldBe(PlacementFailure.ForeignRecords);
+
+        Read("a b", Place("a b", Source(At(7, null)).ResumedAt(StartMs + 2_000)), 7).Select(ValueOf).ShouldBe(["b"]);
+    }
+
+    [Fact]
+    public void The_search_reads_only_the_margins_around_the_position()
+    {
+        var mirror = string.Join(' ', Enumerable.Range(0, 20_000).Select(second => $"r{second}@{second}"));
+
+        var search = Search(mirror, Source(At(5, "r9000@9000")), limit: 100_000);
+
+        (search.From, search.ReadCount).ShouldBe((8_880, 1_121));
+    }
+
+    [Fact]
+    public void The_rest_of_a_warm_history_stays_warm()
+    {
+        var source = Source(At(12, "b")) with { Row = new PartitionRow(Partition, 1, 0) { Next = 10, GapTo = 14 } };
+
+        Place("a b c d e", source).RowWith("id").WarmUntil.ShouldBe(Shift + 4);
+    }
+
+    [Fact]
+    public void Retention_of_the_mirror_counts_as_a_gap_only_for_records_that_a_shard_has_yet_to_read()
+    {
+        var numbering = Place("a b c d e", Source(At(11, "b"), At(13, "d"))).Numbering;
+
+        ((long[])[0, 2, 3, 4, 5]).Select(low => numbering.StoredRange(new LogRange(low, 5)).Low).ShouldBe([0, 0, 12, 13, Shift + 5]);
+        numbering.RestartOffset(numbering.StoredRange(new LogRange(0, 5)).Low, new LogRange(0, 5)).ShouldBe(0);
+    }
+
+    [Fact]
+    public void The_stored_form_of_a_numbering_does_not_change()
+    {
+        RoutingRule[] rules = [new("offsets shift", "2000000000000"), new("offsets METERS 3 1", "9 2 11 4 2 0 15 7 1 1")];
+
+        var numbering = StoreNumbering.FromRules(rules);
+
+        var placed = numbering.Of(new SourcePartition("METERS", 3, 1));
+        (placed.Shift, placed.ShiftedFrom, placed.SlowestShard).ShouldBe((2 * Shift, 9, 2));
+        placed.Spans.ShouldBe([new OffsetSpan(11, 4, 2), new OffsetSpan(15, 7, 1, IsRenamed: true)]);
+        numbering.Of(new SourcePartition("METERS", 4, 1)).StoredPosition(5).ShouldBe((2 * Shift) + 5);
+        numbering.ToRules().ShouldBe(rules);
+    }
+
+    private static PartitionPosition At(long next, string? last) => last is null
+        ? new PartitionPosition(Partition, next, -1, 0)
+        : new PartitionPosition(Partition, next, RecordOf(last, 0).TimestampMs, Checksum.Of(RecordOf(last, 0).Value.Span));
+
+    private static StoredSource Source(params PartitionPosition[] positions) =>
+        new(new PartitionRow(Partition, 1, 0) { Next = 0 }, [.. positions.Select((position, shard) => new ShardPosition(new ShardId(shard), position))]);
+
+    private static PartitionPlacement Place(string mirror, StoredSource source, long limit = 100) => PartitionPlacement.Of(Search(mirror, source, limit), Shift);
+
+    private static MirrorSearch Search(string mirror, StoredSource source, long limit)
+    {
+        var records = RecordsOf(mirror);
+        var search = new MirrorSearch(source, new LogRange(0, records.Count == 0 ? 0 : records[^1].Offset + 1), limit);
+        if (search.Timestamp is { } timestamp)
+            search.BeginAt(records.Where(record => record.TimestampMs >= timestamp).Select(record => record.Offset).FirstOrDefault(search.Log.High));
+        foreach (var record in records.Where(record => record.Offset >= search.From))
+        {
+            if (!search.Add(MirrorRecord.Of(record))) break;
+        }
+
+        return search;
+    }
+
+    private static List<LogRecord> Read(string mirror, PartitionPlacement placement, long from) =>
+    [
+        .. RecordsOf(mirror).Where(record => record.Offset >= placement.Numbering.BrokerPosition(from))
+            .Select(record => placement.Numbering.Renumber(record, shardCount: 2)).OfType<LogRecord>(),
+    ];
+
+    private static List<LogRecord> RecordsOf(string mirror) =>
+        [.. mirror.Split(' ', StringSplitOptions.RemoveEmptyEntries).Index().Where(word => word.Item != "-").Select(word => RecordOf(word.Item, word.Index))];
+
+    private static LogRecord RecordOf(string word, long offset)
+    {
+        var value = word.Split('@', '/')[0];
+        var second = word.Split('@') is [_, var time] ? long.Parse(time, provider: null) : value[0] - 'a' + 1;
+        var key = word.Split('/') is [_, var text] ? text : "";
+        return new LogRecord(Partition, offset, StartMs + (second * 1_000), Encoding.UTF8.GetBytes(value), Encoding.UTF8.GetBytes(key));
+    }
+
+    private static string ValueOf(LogRecord record) => Encoding.UTF8.GetString(record.Value.Span);
+}
