@@ -50,9 +50,9 @@ internal sealed class FetchChecker(Cluster cluster)
             {
                 foreach (var partition in cluster.Sources)
                 {
-                    if (!(shard.PositionOf(partition) < cluster.Log.End(partition)) || !process.Sources.IsCurrent(partition)
+                    if (!(shard.PositionOf(partition) < cluster.StoredEnd(partition)) || !process.Sources.IsCurrent(partition)
                         || process.Hub.OpeningOf(partition) is not { } opening || !opening.IsReadBy(shard.Id)
-                        || shard.FetchOffset(opening) is not { } offset || offset >= cluster.Log.End(partition)) continue;
+                        || shard.FetchOffset(opening) is not { } offset || offset >= cluster.StoredEnd(partition)) continue;
                     // A merge that waits for something else has no use for this partition's next run.
                     if (process.Executors.WaitsOf(shard.Id).Any(wait => wait.Reason is not (WaitReason.None or WaitReason.Capacity)
                         && wait.Topics.Contains(partition.Topic) && !wait.Awaited.Contains(partition.ToString()))) continue;

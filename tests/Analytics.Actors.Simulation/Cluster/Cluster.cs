@@ -2,6 +2,7 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Positions;
 using Analytics.Actors.Engine.Routing;
 
 namespace Analytics.Actors.Simulation;
@@ -70,6 +71,9 @@ internal sealed partial class Cluster
     /// <summary>All source partitions. A partition of a keyed topic is read only by its shard, and the others are read by every node.</summary>
     public required IReadOnlyList<TopicPartition> Sources { get; set; }
 
+    /// <summary>Returns true if a starting node may use the brokers of the log.</summary>
+    public Func<bool> AdmitsBrokers { get; set; } = () => true;
+
     public IEnumerable<SimulatedProcess> Alive => processes.OfType<SimulatedProcess>().Where(process => process.IsAlive);
 
     /// <summary>Describes what keeps the cluster from becoming idle, for the failure report.</summary>
@@ -90,6 +94,12 @@ internal sealed partial class Cluster
 
     /// <summary>True if no node clock has ever been skewed.</summary>
     public bool HasExactClocks { get; private set; } = true;
+
+    /// <summary>Returns the end of a partition as the shards see it.</summary>
+    public long StoredEnd(TopicPartition partition) => Settings.Numbering.Shift + Log.End(partition);
+
+    /// <summary>Stores the numbering of a switch of brokers. No node may run.</summary>
+    public void Renumber(StoreNumbering numbering) => Settings = Settings with { Numbering = numbering };
 
     public long ClockOf(int node) => World.NowMs + clockSkewMs[node];
 
@@ -214,7 +224,7 @@ internal sealed partial class Cluster
     private void StartProcess(int node)
     {
         if (!IsWanted(node)) return;
-        if (isRestoring || !MayStart(node) || Store.IsDown || !Network.ToStore(node).IsUp)
+        if (isRestoring || !MayStart(node) || !AdmitsBrokers() || Store.IsDown || !Network.ToStore(node).IsUp)
         {
             PlanStart(node);
             return;

@@ -49,6 +49,8 @@ internal sealed class SimulatedLog
     /// <summary>Returns the incarnation of the partition, which increases when its topic is deleted and re-created.</summary>
     public int Incarnation(TopicPartition partition) => partitions.TryGetValue(partition, out var found) ? found.Incarnation : 0;
 
+    public string TopicId(TopicPartition partition) => $"life {Incarnation(partition)}";
+
     /// <summary>Returns a record of the partition's current incarnation, even a trimmed one. Readers must check <see cref="Start"/> first.</summary>
     public StoredRecord At(TopicPartition partition, long offset) => partitions[partition].Records[(int)offset];
 

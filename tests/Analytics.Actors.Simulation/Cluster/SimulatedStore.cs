@@ -1,5 +1,6 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Engine.Brokers;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Engine.Shards;
@@ -132,6 +133,27 @@ internal sealed class SimulatedStore
 
     /// <summary>Returns the positions of all shards as of their last checkpoints.</summary>
     public IReadOnlyList<PartitionPosition> AllPositions() => [.. Now(store.ReadPositionsAsync(default)).Select(position => position.Position)];
+
+    /// <summary>Reads the source partitions as <c>analytics store switch-brokers</c> does.</summary>
+    public IReadOnlyList<StoredSource> StoredSources()
+    {
+        var settings = cluster.Settings;
+        List<ShardId> shards = [.. Enumerable.Range(0, settings.ShardCount).Select(shard => new ShardId(shard))];
+        var outboxes = shards.ToDictionary(shard => shard, shard => Peek(shard).Outbox);
+        var open = new OpenRecords();
+        Now(store.ReshardAsync(rows => shards.ConvertAll(shard => AddOpenRecords(rows, shard)), default));
+        var positions = Now(store.ReadPositionsAsync(default)).ToLookup(position => position.Position.Partition);
+        return [.. Sources([]).Select(row => StoredSource.Of(row, positions[row.Partition], settings.ReaderOf(row.Partition) is { } only ? [only] : shards) with
+        {
+            OpenRecords = open.In(row.Source), Numbering = settings.Numbering.Of(row.Source),
+        })];
+
+        bool AddOpenRecords(IShardRows rows, ShardId shard)
+        {
+            open.AddShard(rows, shard, outboxes[shard]);
+            return true;
+        }
+    }
 
     /// <summary>Updates the metadata of source partitions and returns all rows.</summary>
     public IReadOnlyList<PartitionRow> Sources(IReadOnlyList<PartitionRow> changed) => Now(store.UpdateSourcesAsync(changed, default));

@@ -54,8 +54,8 @@ internal sealed class SourceHost
                     yield return $"{process.Name}: {partition} is being opened";
                 else foreach (var shard in process.Executors.Running.Where(shard => opened.IsReadBy(shard.Id)))
                 {
-                    if (shard.FetchOffset(opened) is var asked && asked != cluster.Log.End(partition))
-                        yield return $"{process.Name}: shard {shard.Id} stands at {asked} of {partition}, which ends at {cluster.Log.End(partition)}, and "
+                    if (shard.FetchOffset(opened) is var asked && asked != cluster.StoredEnd(partition))
+                        yield return $"{process.Name}: shard {shard.Id} stands at {asked} of {partition}, which ends at {cluster.StoredEnd(partition)}, and "
                             + $"is {shard.Fullness:0.##} full";
                 }
             }
@@ -87,8 +87,10 @@ internal sealed class SourceHost
     {
         World.Log(() => $"{process.Name} reads {command.Opening.Partition} from {command.From}, {command.Stream}");
         var partition = command.Opening.Partition;
-        var reading = readings[(partition, command.Stream)] =
-            new Reading { Opening = command.Opening, Next = command.From, Incarnation = incarnations[partition] };
+        var reading = readings[(partition, command.Stream)] = new Reading
+        {
+            Opening = command.Opening, From = command.From, Next = command.Opening.Numbering.BrokerPosition(command.From), Incarnation = incarnations[partition],
+        };
         PlanFetch(partition, command.Stream, reading);
     }
 
@@ -127,7 +129,7 @@ internal sealed class SourceHost
         // Like a real host, it reports the topics that the core asks for, even those that no shard reads.
         var topics = process.Settings.Pipeline.SourceTopics.Select(topic => topic.Name).ToHashSet(StringComparer.Ordinal);
         var offsets = cluster.Log.Partitions.Where(partition => topics.Contains(partition.Topic)).Union(cluster.Sources)
-            .ToDictionary(partition => partition, partition => cluster.Bug.SeesNoEnds ? 0 : cluster.Log.End(partition));
+            .ToDictionary(partition => partition, partition => cluster.Bug.SeesNoEnds ? 0 : cluster.StoredEnd(partition));
         var ends = new LogEnds(offsets, process.ClockMs)
         {
             Unread = [.. topics.Except(Partitions.Select(partition => partition.Topic))], IsAligning = process.AlignsShards,
@@ -166,16 +168,18 @@ internal sealed class SourceHost
     {
         var log = cluster.Log;
         var row = cluster.Store.Sources([]).FirstOrDefault(row => row.Partition == partition);
+        var numbering = process.Settings.Numbering.Of(row?.Source ?? new SourcePartition(partition.Topic, 0, partition.Partition));
         var facts = new IncarnationFacts
         {
             Row = row,
             Positions = cluster.Store.AllPositions().Where(position => position.Partition == partition).ToList(),
-            Log = new LogRange(log.Start(partition), log.End(partition)),
-            TopicId = $"life {log.Incarnation(partition)}",
+            Log = numbering.StoredRange(new LogRange(log.Start(partition), log.End(partition))),
+            TopicId = log.TopicId(partition),
             Start = process.Settings.Pipeline.FindKafkaTopic(partition.Topic)!.Start,
         };
         facts = facts with { HasReaderWithoutPosition = SourceIncarnation.HasReaderWithoutPosition(row, facts.Positions, process.Settings) };
-        if (SourceIncarnation.PositionToVerify(facts) is { } read) facts = facts with { Found = log.Digest(partition, read.Next - 1) };
+        if (SourceIncarnation.PositionToVerify(facts) is { } read && numbering.BrokerOffsetOf(read.Next - 1) is { } offset)
+            facts = facts with { Found = log.Digest(partition, offset) };
         var state = row ?? new PartitionRow(partition, 1, 0);
         var place = SourceIncarnation.Decide(facts) switch
         {
@@ -203,12 +207,13 @@ internal sealed class SourceHost
                 : null,
             Reader = process.Settings.ReaderOf(partition),
             WarmUntil = place.WarmUntil,
+            Numbering = process.Settings.Numbering.Of(place.Source),
         };
     }
 
     private void PlanFetch(TopicPartition partition, FetchStream stream, Reading reading)
     {
-        var isAtEnd = reading.Next == cluster.Log.End(partition) && reading.Incarnation == cluster.Log.Incarnation(partition);
+        var isAtEnd = reading.From == cluster.StoredEnd(partition) && reading.Incarnation == cluster.Log.Incarnation(partition);
         if (reading.IsPlanned || reading.IsPaused || isAtEnd) return;
         reading.IsPlanned = true;
         World.After(World.Between(1, 30), () => process.Post(() =>
@@ -238,7 +243,8 @@ internal sealed class SourceHost
     private List<RoutedRun> Fetch(TopicPartition partition, Reading reading)
     {
         List<LogRecord> records = [];
-        var (from, end) = (reading.Next, cluster.Log.End(partition));
+        var (from, end) = (reading.From, cluster.Log.End(partition));
+        var numbering = reading.Opening.Numbering;
         for (var count = World.Between(1, 10); count > 0 && reading.Next < end; reading.Next++)
         {
             var record = cluster.Log.At(partition, reading.Next);
@@ -250,7 +256,8 @@ internal sealed class SourceHost
                 IsWarm = record.IsWarm,
             };
             if (reading.Opening.Reader is null) cluster.Checkers.Fetches.Fetched(process, partition, record);
-            foreach (var received in cluster.Bug.OnSource(process, given))
+            if (numbering.Renumber(given, process.Settings.ShardCount) is not { } renumbered) continue;
+            foreach (var received in cluster.Bug.OnSource(process, renumbered))
             {
                 records.Add(PooledRecords.Of(received));
                 cluster.Checkers.Buffers.Rented(process, records[^1].Chunk!);
@@ -258,7 +265,8 @@ internal sealed class SourceHost
         }
 
         List<RoutedRun> runs = [];
-        reader.Read(reading.Opening, from, records, reading.Next == end || cluster.Bug.SkipsUnread ? end : from, end, runs);
+        reading.From = numbering.StoredPosition(reading.Next);
+        reader.Read(reading.Opening, from, records, cluster.Bug.SkipsUnread ? cluster.StoredEnd(partition) : reading.From, cluster.StoredEnd(partition), runs);
         return runs;
     }
 
@@ -275,6 +283,11 @@ internal sealed class SourceHost
     private sealed class Reading
     {
         public required SourceOpening Opening { get; init; }
+
+        /// <summary>The stored offset at which the next run begins.</summary>
+        public long From { get; set; }
+
+        /// <summary>The next offset to fetch from the log.</summary>
         public long Next { get; set; }
         public int Incarnation { get; init; }
         public bool IsPlanned { get; set; }

@@ -1,7 +1,9 @@
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Engine.Brokers;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Fetching;
 using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Positions;
 using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Engine.Shards;
 
@@ -68,6 +70,15 @@ internal record PlantedBug(string Name, string Breaks)
 
     /// <summary>A source partition keeps its incarnation when its topic is re-created.</summary>
     public bool KeepsIncarnation { get; init; }
+
+    /// <summary>A node starts on other brokers without asking whether they have applied records.</summary>
+    public bool AdmitsAnyBrokers { get; init; }
+
+    /// <summary>Replaces what a switch of brokers reads from the store.</summary>
+    public Func<StoredSource, StoredSource> OnSwitchedSource { get; init; } = source => source;
+
+    /// <summary>Replaces the numbering that a switch of brokers stores.</summary>
+    public Func<OffsetNumbering, OffsetNumbering> OnNumbering { get; init; } = numbering => numbering;
 
     /// <summary>A restored backup keeps its previous store id.</summary>
     public bool KeepsStoreId { get; init; }
