@@ -58,6 +58,7 @@ nav:
       - scaling.md
       - monitoring.md
       - operations.md
+      - disaster-recovery.md
       - upgrade.md
       - troubleshooting.md
   - Reference:

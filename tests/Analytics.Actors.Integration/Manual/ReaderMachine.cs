@@ -35,7 +35,8 @@ internal sealed class ReaderMachine : IDisposable
     private readonly (string Name, string Value)[] environment;
     private string directory;
 
-    public ReaderMachine(string page)
+    /// <param name="variables">Replace the environment variables of the same name.</param>
+    public ReaderMachine(string page, params IReadOnlyList<(string Name, string Value)> variables)
     {
         this.page = page;
         Janitor.WatchFolder(home.Path);
@@ -47,7 +48,7 @@ internal sealed class ReaderMachine : IDisposable
             ("HOME", home.Path), ("PATH", $"{commands}:{Venv ?? "/usr"}/bin:{Environment.GetEnvironmentVariable("PATH")}"),
             ("KAFKA_BOOTSTRAP_SERVERS", $"127.0.0.1:{brokerPort.Number}"), ("ANALYTICS_ADDRESS", $"127.0.0.1:{httpPort.Number}"),
             ("ANALYTICS__Http__Port", $"{httpPort.Number}"), ("ANALYTICS__Metrics__Port", "0"), ("ANALYTICS__Grpc__Port", "0"),
-            ("ANALYTICS__Cluster__Port", "0"), .. DotnetEnvironment,
+            ("ANALYTICS__Cluster__Port", "0"), .. DotnetEnvironment, .. variables,
         ];
     }
 

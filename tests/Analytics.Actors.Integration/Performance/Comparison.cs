@@ -27,12 +27,13 @@ internal static class Comparison
         ? BuildIn(Path.GetFullPath(folder, SharedData.Checkout!))
         : null;
 
-    public static async Task RunAsync(ITestOutputHelper output, Func<Build, Task<Figure[]>> measure)
+    /// <param name="isNew">True if the previous release lacks the feature.</param>
+    public static async Task RunAsync(ITestOutputHelper output, Func<Build, Task<Figure[]>> measure, bool isNew = false)
     {
         List<Figure> previous = [], current = [];
         for (var run = 0; run < TestOptions.Number("ANALYTICS_RUNS", 1); run++)
         {
-            if (Previous is not null) previous.AddRange(await measure(Previous));
+            if (Previous is not null && !isNew) previous.AddRange(await measure(Previous));
             current.AddRange(await measure(Current));
         }
 

@@ -13,9 +13,8 @@ internal sealed class Forwarder : IDisposable
 {
     private const int ChunksMax = 64;
 
-    private readonly HostNetwork network;
+    private readonly HostNetwork? network;
     private readonly string? connectAt;
-    private readonly IPEndPoint target;
     private readonly Socket listener;
     private readonly CancellationTokenSource end = new();
     private readonly Lock gate = new();
@@ -24,17 +23,21 @@ internal sealed class Forwarder : IDisposable
     private volatile bool isCut;
     private long delayTicks;
 
+    /// <param name="network">Null if both ends are on this process's own host.</param>
     /// <param name="listenAt">The host to listen on, or null for this process's own host.</param>
     /// <param name="connectAt">The host to connect from.</param>
-    public Forwarder(HostNetwork network, string? listenAt, IPEndPoint address, string? connectAt, IPEndPoint target)
+    public Forwarder(HostNetwork? network, string? listenAt, IPEndPoint address, string? connectAt, IPEndPoint target)
     {
-        (this.network, this.connectAt, this.target) = (network, connectAt, target);
-        listener = network.NewSocket(listenAt);
+        (this.network, this.connectAt, Target) = (network, connectAt, target);
+        listener = NewSocket(listenAt);
         listener.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, true);
         listener.Bind(address);
         listener.Listen();
         _ = AcceptAsync();
     }
+
+    /// <summary>Where new connections go.</summary>
+    public IPEndPoint Target { get; set; }
 
     /// <summary>The added latency in each direction.</summary>
     public TimeSpan Delay
@@ -76,6 +79,9 @@ internal sealed class Forwarder : IDisposable
         listener.Dispose();
     }
 
+    private Socket NewSocket(string? host) => network?.NewSocket(host)
+        ?? new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+
     private static TaskCompletionSource Flowing()
     {
         var flow = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -103,7 +109,7 @@ internal sealed class Forwarder : IDisposable
     private async Task ConnectAsync(Socket client)
     {
         client.NoDelay = true;
-        using var server = network.NewSocket(connectAt);
+        using var server = NewSocket(connectAt);
         try
         {
             lock (gate)
@@ -113,7 +119,7 @@ internal sealed class Forwarder : IDisposable
             }
 
             if (isCut) return;
-            await server.ConnectAsync(target, end.Token);
+            await server.ConnectAsync(Target, end.Token);
             await Task.WhenAll(CopyAsync(client, server, isRequests: true), CopyAsync(server, client, isRequests: false));
         }
         catch (Exception broken) when (broken is SocketException or ObjectDisposedException or OperationCanceledException)

@@ -18,14 +18,16 @@ internal sealed class KafkaServer : IAsyncDisposable
     private readonly RealKafka distribution;
     private readonly IReadOnlyList<string> settings;
     private readonly bool hasUsers;
+    private readonly string? alias;
     private readonly JavaProcess?[] brokers;
     private readonly int firstPort;
     private JavaProcess? zooKeeper;
 
-    private KafkaServer(RealKafka distribution, int brokers, IReadOnlyList<string> settings, bool hasUsers)
+    private KafkaServer(RealKafka distribution, int brokers, IReadOnlyList<string> settings, bool hasUsers, string? alias)
     {
+        this.alias = alias;
         (this.distribution, this.brokers, this.settings, this.hasUsers) = (distribution, new JavaProcess?[brokers], settings, hasUsers);
-        firstPort = FreePorts.Find(2 * brokers + 1);
+        firstPort = FreePorts.Find(2 * brokers + 2);
 
         // The command line of every server names a file in this folder. The janitor finds the processes by that name.
         Janitor.WatchFolder(folder.Path);
@@ -39,6 +41,9 @@ internal sealed class KafkaServer : IAsyncDisposable
     /// </summary>
     public string UsersBootstrap => hasUsers ? Address(2 * brokers.Length) : throw new InvalidOperationException("This Kafka was started without users.");
 
+    /// <summary>The port of the first broker's listener that advertises the alias.</summary>
+    public int AliasPort => firstPort + (2 * brokers.Length) + 1;
+
     private IEnumerable<int> Ids => Enumerable.Range(1, brokers.Length);
 
     // A cluster with ZooKeeper has no controller listeners, so ZooKeeper uses the first controller port.
@@ -47,12 +52,13 @@ internal sealed class KafkaServer : IAsyncDisposable
     /// <param name="distribution">The default is <see cref="RealKafka.Current"/>.</param>
     /// <param name="settings">Broker settings as name=value. They override the defaults of this class.</param>
     /// <param name="hasUsers">Whether to add <see cref="UsersBootstrap"/> and an authorizer.</param>
+    /// <param name="alias">An address that the listener at <see cref="AliasPort"/> advertises, like a DNS name that can move to other brokers.</param>
     public static async Task<KafkaServer> StartAsync(
-        RealKafka? distribution = null, int brokers = 1, IReadOnlyList<string>? settings = null, bool hasUsers = false)
+        RealKafka? distribution = null, int brokers = 1, IReadOnlyList<string>? settings = null, bool hasUsers = false, string? alias = null)
     {
         for (var choice = 1; ; choice++)
         {
-            var kafka = new KafkaServer(distribution ?? RealKafka.Current, brokers, settings ?? [], hasUsers);
+            var kafka = new KafkaServer(distribution ?? RealKafka.Current, brokers, settings ?? [], hasUsers, alias);
             try
             {
                 await kafka.StartClusterAsync();
@@ -151,11 +157,14 @@ internal sealed class KafkaServer : IAsyncDisposable
     {
         var replicas = Math.Min(brokers.Length, 3);
         var listeners = $"PLAINTEXT://{ClientAddress(id)}{(hasUsers && id == 1 ? $",USERS://{UsersBootstrap}" : "")}";
+        var hasAlias = alias is not null && id == 1;
+        var advertised = hasAlias ? $"{listeners},ALIAS://{alias}" : listeners;
+        if (hasAlias) listeners += $",ALIAS://127.0.0.1:{AliasPort}";
         List<string> all =
         [
             $"log.dirs={folder.File($"broker-{id}")}",
-            $"advertised.listeners={listeners}",
-            "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,USERS:SASL_PLAINTEXT",
+            $"advertised.listeners={advertised}",
+            "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,ALIAS:PLAINTEXT,USERS:SASL_PLAINTEXT",
             "inter.broker.listener.name=PLAINTEXT",
             $"default.replication.factor={replicas}",
             "group.initial.rebalance.delay.ms=0",
