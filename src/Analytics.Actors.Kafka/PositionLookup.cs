@@ -231,8 +231,9 @@ internal sealed class PositionLookup : IDisposable
     });
 
     /// <inheritdoc cref="OffsetMetadata.Read"/>
-    public Task<List<(PartitionOffset Position, string Note)>> OffsetMetadataAsync(IReadOnlyCollection<TopicPartition> partitions) =>
-        QueryAsync("fetch the offset metadata", () => OffsetMetadata.Read(KafkaNative.ClientOf(reader.Handle).DangerousGetHandle(), partitions, timeout));
+    public Task<List<(PartitionOffset Position, string Note)>> OffsetMetadataAsync(IReadOnlyCollection<TopicPartition> partitions, TimeSpan? limit = null) =>
+        QueryAsync(
+            "fetch the offset metadata", () => OffsetMetadata.Read(KafkaNative.ClientOf(reader.Handle).DangerousGetHandle(), partitions, limit ?? timeout));
 
     /// <summary>
     /// Returns the id of each topic. The id is empty if the brokers do not support topic ids (before Kafka 2.8). A topic that cannot be described is

@@ -70,7 +70,7 @@ internal sealed class StartupSteps(NodeOptions options, NodeDependencies depende
     /// <param name="topics">The topics that the node will read.</param>
     /// <param name="predecessor">The row of this node's previous process, if there is one.</param>
     public Task AwaitOtherStoresAsync(NodeConnections connections, IReadOnlyList<string> topics, NodeRow? predecessor) =>
-        StandByAsync(connections, () => connections.Claims.WhyWaitAsync(topics, predecessor));
+        StandByAsync(connections, () => connections.Claims.WhyWaitAsync(topics, predecessor, cancellation));
 
     // A node may start before the brokers after a reboot. On the first start it fails immediately, because the broker address may be wrong.
     private async Task<T> AwaitBrokersAsync<T>(Func<Task<T>> request, bool isRestart)

@@ -11,6 +11,9 @@ namespace Analytics.Actors.Node.Hosting.Brokers;
 /// </summary>
 internal sealed class ClaimWatch(NodeContext context, string storeId, ClusterRegistrar registrar, PositionLookup lookup)
 {
+    // An unavailable group coordinator must not delay the opening of partitions.
+    private static readonly TimeSpan CheckLimit = TimeSpan.FromSeconds(1);
+
     private readonly TimeProvider time = context.Dependencies.Time;
     private volatile Rival? rival;
 
@@ -26,9 +29,13 @@ internal sealed class ClaimWatch(NodeContext context, string storeId, ClusterReg
 
     /// <summary>Returns why a starting node must wait, or null.</summary>
     /// <param name="predecessor">The row that this node's registration has replaced.</param>
-    public async Task<string?> WhyWaitAsync(IEnumerable<string> topics, NodeRow? predecessor)
+    public async Task<string?> WhyWaitAsync(IEnumerable<string> topics, NodeRow? predecessor, CancellationToken cancellation)
     {
-        var others = await ReadForeignAsync(topics, predecessor).ConfigureAwait(false);
+        var claims = await ReadAsync(topics, limit: null).ConfigureAwait(false);
+        if (Foreign(claims, predecessor).Count == 0) return null;
+        // The cached rows may be older than the claims.
+        await registrar.RefreshAsync(cancellation).ConfigureAwait(false);
+        var others = Foreign(claims, predecessor);
         if (others.Count == 0) return null;
         var nodes = string.Join(", ", others.Select(other => other.Node).Distinct().Order(StringComparer.Ordinal));
         return $"Node {nodes} of group \"{context.Options.Group}\" uses a different database than this node. Configure the same store or a different group. "
@@ -40,7 +47,7 @@ internal sealed class ClaimWatch(NodeContext context, string storeId, ClusterReg
     public async Task CheckAsync(IEnumerable<string> topics)
     {
         var own = registrar.Rows.FirstOrDefault(row => row.Entry.Session == registrar.Session);
-        var newest = (await ReadForeignAsync(topics, own).ConfigureAwait(false)).MaxBy(claim => claim.AtMs);
+        var newest = Foreign(await ReadAsync(topics, CheckLimit).ConfigureAwait(false), own).MaxBy(claim => claim.AtMs);
         if (newest is null || newest == rival?.Claim) return;
         var wasReported = Problem is not null;
         // A single claim may be the last one of a cluster that was killed.
@@ -48,19 +55,21 @@ internal sealed class ClaimWatch(NodeContext context, string storeId, ClusterReg
         if (!wasReported && Problem is { } problem) context.Observer.Warn(problem);
     }
 
-    private async Task<List<GroupClaim>> ReadForeignAsync(IEnumerable<string> topics, NodeRow? rowOfThisId)
+    private async Task<IReadOnlyList<GroupClaim>> ReadAsync(IEnumerable<string> topics, TimeSpan? limit)
     {
-        IReadOnlyList<GroupClaim> claims;
         try
         {
-            claims = await GroupClaim.ReadAsync(lookup, topics).ConfigureAwait(false);
+            return await GroupClaim.ReadAsync(lookup, topics, limit).ConfigureAwait(false);
         }
         catch (BrokerUnavailableException)
         {
             // If the group cannot be queried, no other node can have published a claim in it either.
             return [];
         }
+    }
 
+    private List<GroupClaim> Foreign(IReadOnlyList<GroupClaim> claims, NodeRow? rowOfThisId)
+    {
         var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
         return [.. claims.Where(claim => claim.Session != registrar.Session && claim.IsForeign(storeId, RowOf(claim.Node), nowMs))];
 

@@ -71,9 +71,9 @@ internal sealed record GroupClaim(string Store, string Node, long AtMs, long Eve
     }
 
     /// <summary>Returns the distinct claims in the first partitions of the topics.</summary>
-    public static async Task<IReadOnlyList<GroupClaim>> ReadAsync(PositionLookup lookup, IEnumerable<string> topics)
+    public static async Task<IReadOnlyList<GroupClaim>> ReadAsync(PositionLookup lookup, IEnumerable<string> topics, TimeSpan? limit = null)
     {
-        var metadata = await lookup.OffsetMetadataAsync([.. topics.Select(topic => new Core.TopicPartition(topic, 0))]).ConfigureAwait(false);
+        var metadata = await lookup.OffsetMetadataAsync([.. topics.Select(topic => new Core.TopicPartition(topic, 0))], limit).ConfigureAwait(false);
         return [.. metadata.Select(committed => committed.Note).Distinct().Select(Parse).OfType<GroupClaim>()];
     }
 }
