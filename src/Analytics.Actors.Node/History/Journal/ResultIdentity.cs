@@ -54,7 +54,8 @@ internal static partial class ResultIdentity
     {
         var isOfPartition = stored.BatchId?.StartsWith(prefix, StringComparison.Ordinal) == true;
         var hasOtherShift = isOfPartition && OffsetNumbering.ShiftIn(stored.BatchId!) != OffsetNumbering.ShiftIn(result.BatchId!);
-        return hasOtherShift && (result.IsRecomputed || result.Json.Span.SequenceEqual(stored.Json.Span));
+        var isTaken = related.Any(other => other.Id == stored.Id && OffsetNumbering.ShiftIn(other.BatchId ?? "") == OffsetNumbering.ShiftIn(result.BatchId!));
+        return hasOtherShift && !isTaken && (result.IsRecomputed || result.Json.Span.SequenceEqual(stored.Json.Span));
     });
 
     private static string SingleResultId(StationResult result, IReadOnlyList<StationResult> related) => result.IsRecomputed
