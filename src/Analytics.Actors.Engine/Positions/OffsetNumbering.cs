@@ -48,6 +48,9 @@ internal sealed record OffsetNumbering(long Shift)
         ? span.Broker + Math.Max(0, stored - span.Stored)
         : Math.Max(stored - Shift, ShiftedFrom);
 
+    /// <summary>Returns the number of broker offsets between two stored offsets, or 0 if the second is not higher.</summary>
+    public long CountBetween(long from, long to) => Math.Max(0, BrokerPosition(to) - BrokerPosition(from));
+
     /// <summary>Returns the broker offset of a record, or null if the stored offset lies in a gap of the numbering.</summary>
     public long? BrokerOffsetOf(long stored) => BrokerPosition(stored) is var broker && StoredPosition(broker) == stored ? broker : null;
 

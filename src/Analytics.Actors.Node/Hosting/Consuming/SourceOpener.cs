@@ -137,7 +137,8 @@ internal sealed class SourceOpener : IAsyncDisposable
         (openings.GetValueOrDefault(partition)?.Numbering ?? new OffsetNumbering(settings.Numbering.Shift)).BrokerPosition(next);
 
     /// <summary>Returns how many offsets of warm history follow this position.</summary>
-    public long WarmAfter(TopicPartition partition, long next) => Math.Max(0, (openings.GetValueOrDefault(partition)?.WarmUntil ?? 0) - next);
+    public long WarmAfter(TopicPartition partition, long next) =>
+        openings.GetValueOrDefault(partition) is { } opening ? opening.Numbering.CountBetween(next, opening.WarmUntil) : 0;
 
     /// <param name="sources">Receives the partitions that are opened and closed. It is created after this object, because its consumers depend on it.</param>
     public void Start(SourceHub sources)

@@ -458,7 +458,7 @@ internal sealed class NodeObserver : IDisposable
         if (isGrown) logger.NewPartition(partition, opened.Begin);
         else if (before?.Incarnation != row.Incarnation)
             logger.SourcePositioned(partition, opened.Begin, opened.Incarnation);
-        if (gap is { } reason && row.GapFrom >= 0) Gap(partition, row.GapFrom, row.GapTo, reason, row.GapReason);
+        if (gap is { } reason && row.GapFrom >= 0) Gap(opened, row.GapFrom, row.GapTo, reason, row.GapReason);
     }
 
     public void Warming(TopicPartition partition, long next, long until) => logger.Warming(partition, next, until);
@@ -479,10 +479,11 @@ internal sealed class NodeObserver : IDisposable
     public void PartitionRead(TopicPartition partition) => Metrics.PartitionStarted(partition);
 
     /// <summary>Records that consumption resumes at a different offset.</summary>
-    public void Gap(TopicPartition partition, long from, long to, GapReason reason, string text)
+    private void Gap(SourceOpening opened, long from, long to, GapReason reason, string text)
     {
+        var partition = opened.Partition;
         // A re-created topic starts below the old position, so the number of lost records is unknown.
-        Metrics.GapSkipped(partition.Topic, reason, from < 0 ? 0 : Math.Max(0, to - from));
+        Metrics.GapSkipped(partition.Topic, reason, opened.Numbering.CountBetween(from, to));
         AddProblem("gap", "", $"Partition {partition} resumes at offset {to} instead of {from}: {text}");
         ReportEvent("gap", null, null, $"{partition} resumes at offset {to} instead of {from}: {text}");
         logger.Gap(partition, to, from, text);
