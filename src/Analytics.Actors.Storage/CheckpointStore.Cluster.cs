@@ -61,9 +61,16 @@ partial class CheckpointStore
     /// <summary>Returns the id of the store's Kafka cluster, or null if it has recorded none.</summary>
     public ValueTask<string?> ReadClusterIdAsync(CancellationToken cancellation) => QueryAsync(BrokerQueries.ReadClusterIdAsync, cancellation);
 
+    /// <inheritdoc cref="BrokerAdoption.AppliedUntilMs"/>
+    public ValueTask<long?> ReadAppliedUntilAsync(CancellationToken cancellation) => QueryAsync(BrokerQueries.ReadAppliedUntilAsync, cancellation);
+
+    /// <inheritdoc cref="BrokerQueries.ProposeAsync"/>
+    public ValueTask<IReadOnlyList<string>> ProposeClusterAsync(string node, string nodeSession, string clusterId, CancellationToken cancellation) =>
+        ChangeAsync(session => BrokerQueries.ProposeAsync(session, node, nodeSession, clusterId), cancellation);
+
     /// <inheritdoc cref="BrokerQueries.AdoptAsync"/>
-    public ValueTask<bool> AdoptClusterAsync(string? expected, string clusterId, bool restartsSources, CancellationToken cancellation) =>
-        ChangeAsync(session => BrokerQueries.AdoptAsync(session, expected, clusterId, restartsSources), cancellation);
+    public ValueTask<bool> AdoptClusterAsync(BrokerAdoption adoption, CancellationToken cancellation) =>
+        ChangeAsync(session => BrokerQueries.AdoptAsync(session, adoption), cancellation);
 
     public async ValueTask<StoredSources> ReadSourcesAsync(CancellationToken cancellation) =>
         await AdministerAsync(BrokerQueries.ReadSourcesAsync, force: null, cancellation, commits: _ => false).ConfigureAwait(false);

@@ -9,11 +9,14 @@ internal enum Admission
     /// <summary>The brokers have nothing that the store has applied. The store records their id, and all sources restart at their first records.</summary>
     NewLogs,
 
-    /// <summary>The node waits, because other nodes use the store's brokers.</summary>
+    /// <summary>The node waits, because other nodes use the store's brokers or may be about to.</summary>
     OthersRun,
 
     /// <summary>The node waits for an operator to switch the store, because the brokers may have copies of applied records.</summary>
     NeedsSwitch,
+
+    /// <summary>The node waits, because only a node that reads the sources may restart them.</summary>
+    NeedsReader,
 }
 
 /// <summary>The facts that decide whether a store may adopt other brokers by itself. This decision keeps the invariant <c>one-kafka</c>.</summary>
@@ -25,23 +28,26 @@ internal sealed record BrokerAdmission
     /// <summary>Whether the brokers have a source topic with its stored id. Null if no topic has a stored id.</summary>
     public required bool? HasSameTopic { get; init; }
 
-    /// <summary>Whether the record before some position is at its offset. Null if no position can be compared with its log.</summary>
-    public required bool? HasSameRecord { get; init; }
+    /// <summary>True if some position contradicts its log, and no position has its record there.</summary>
+    public required bool HasOtherRecords { get; init; }
 
-    /// <summary>True if the store belongs to an embedded broker, whose records end with it.</summary>
-    public required bool WasEmbedded { get; init; }
-
+    /// <summary>True if another node runs, or starts and has not found the same brokers.</summary>
     public required bool AreOthersRunning { get; init; }
 
     /// <summary>True if a source topic has a record that is as old as the last record that the store has read from that topic.</summary>
     public required bool HasOldRecords { get; init; }
 
+    /// <summary>False for a node without shards, and for the temporary node of a resharding.</summary>
+    public required bool IsReader { get; init; }
+
+    // A mirror can have the same offsets, so records are evidence only where no id contradicts them.
+    public bool HasSameLogs => HasSameTopic ?? (!HasClusterId && !HasOtherRecords);
+
     public Admission Decide()
     {
-        // A mirror can have the same offsets, so records are evidence only where no id contradicts them.
-        var isUncontradicted = !HasClusterId && HasSameTopic is null && HasSameRecord != false;
-        if (HasSameTopic == true || isUncontradicted) return Admission.SameLogs;
+        if (HasSameLogs) return Admission.SameLogs;
         if (AreOthersRunning) return Admission.OthersRun;
-        return HasOldRecords && !WasEmbedded ? Admission.NeedsSwitch : Admission.NewLogs;
+        if (HasOldRecords) return Admission.NeedsSwitch;
+        return IsReader ? Admission.NewLogs : Admission.NeedsReader;
     }
 }

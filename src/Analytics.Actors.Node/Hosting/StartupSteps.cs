@@ -38,8 +38,13 @@ internal sealed class StartupSteps(NodeOptions options, NodeDependencies depende
     }
 
     /// <summary>Waits until the brokers are those of the store, or the store has adopted them.</summary>
-    public Task AwaitAdmissionAsync(NodeConnections connections, bool isRestart) =>
-        StandByAsync(connections, () => AwaitBrokersAsync(() => connections.Guard.AdmitAsync(cancellation), isRestart));
+    /// <exception cref="ReshardRefusedException">The node is the temporary one of a resharding, and its brokers are not those of the store.</exception>
+    public Task AwaitAdmissionAsync(NodeConnections connections, bool isRestart) => StandByAsync(connections, async () =>
+    {
+        var refusal = await AwaitBrokersAsync(() => connections.Guard.AdmitAsync(cancellation), isRestart).ConfigureAwait(false);
+        if (refusal is not null && dependencies.AlignsShards) throw new ReshardRefusedException(refusal);
+        return refusal;
+    });
 
     /// <summary>Prepares the output topics of a pipeline.</summary>
     public Task<FoundTopics> FindTopicsAsync(OutputTopics topics, PipelineConfiguration pipeline, bool isRestart) =>

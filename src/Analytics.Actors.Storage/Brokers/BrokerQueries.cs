@@ -1,3 +1,4 @@
+using System.Globalization;
 using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Brokers;
 using Analytics.Actors.Engine.Checkpoints;
@@ -13,20 +14,33 @@ namespace Analytics.Actors.Storage.Brokers;
 /// </summary>
 internal static class BrokerQueries
 {
-    private const string ClusterRule = "kafka cluster";
+    private const string ClusterRule = "kafka cluster", AppliedRule = "kafka applied until", ProposalPrefix = "kafka proposal ";
 
-    public static async ValueTask<string?> ReadClusterIdAsync(StoreSession session) =>
-        (await session.ReadAsync("SELECT rule FROM routing_rule WHERE name = $1", row => row.Text(0), ClusterRule).ConfigureAwait(false)).SingleOrDefault();
+    public static ValueTask<string?> ReadClusterIdAsync(StoreSession session) => ReadRuleAsync(session, ClusterRule);
+
+    /// <inheritdoc cref="BrokerAdoption.AppliedUntilMs"/>
+    public static async ValueTask<long?> ReadAppliedUntilAsync(StoreSession session) =>
+        await ReadRuleAsync(session, AppliedRule).ConfigureAwait(false) is { } text ? long.Parse(text, CultureInfo.InvariantCulture) : null;
+
+    /// <summary>Records which brokers a starting node has found, and returns the sessions of all nodes that have found the same.</summary>
+    public static async ValueTask<IReadOnlyList<string>> ProposeAsync(StoreSession session, string node, string nodeSession, string clusterId)
+    {
+        WriteRules(session, [new RoutingRule(ProposalPrefix + node, $"{nodeSession} {clusterId}")]);
+        var proposals = await SourceQueries.ReadRulesAsync(session, ProposalPrefix).ConfigureAwait(false);
+        return [.. proposals.Select(proposal => proposal.Rule.Split(' ', 2)).Where(parts => parts[1] == clusterId).Select(parts => parts[0])];
+    }
 
     /// <summary>Records a cluster id, unless another node has replaced the expected one in the meantime.</summary>
-    /// <param name="restartsSources">True if the brokers do not have the logs that the positions refer to.</param>
     /// <returns>True if the id was recorded.</returns>
-    public static async ValueTask<bool> AdoptAsync(StoreSession session, string? expected, string clusterId, bool restartsSources)
+    public static async ValueTask<bool> AdoptAsync(StoreSession session, BrokerAdoption adoption)
     {
         await session.LockSchemaAsync(isStart: true).ConfigureAwait(false);
-        if (await ReadClusterIdAsync(session).ConfigureAwait(false) != expected) return false;
-        WriteRules(session, [new RoutingRule(ClusterRule, clusterId)]);
-        if (restartsSources) LeaveSourcesBehind(session);
+        if (await ReadClusterIdAsync(session).ConfigureAwait(false) != adoption.Expected) return false;
+        WriteRules(session, [new RoutingRule(ClusterRule, adoption.ClusterId)]);
+        DeleteRules(session, ProposalPrefix);
+        if (!adoption.RestartsSources) return true;
+        LeaveSourcesBehind(session);
+        if (adoption.AppliedUntilMs is { } untilMs) WriteRules(session, [new RoutingRule(AppliedRule, untilMs.ToString(CultureInfo.InvariantCulture))]);
         return true;
     }
 
@@ -90,12 +104,18 @@ internal static class BrokerQueries
 
     private static void WriteNumbering(StoreSession session, StoreNumbering numbering)
     {
-        session.Add("DELETE FROM routing_rule WHERE name >= $1 AND name < $2", StoreNumbering.RulePrefix, StoreNumbering.RulePrefix + '\u007f');
+        DeleteRules(session, StoreNumbering.RulePrefix);
         WriteRules(session, numbering.ToRules());
         session.Add(
             "INSERT INTO schema_version (version, name, applied_by) VALUES ($1, 'switched brokers', $2) ON CONFLICT (version) DO NOTHING",
             Migrations.SwitchedBrokers, Migrations.Binary);
     }
+
+    private static async ValueTask<string?> ReadRuleAsync(StoreSession session, string name) =>
+        (await session.ReadAsync("SELECT rule FROM routing_rule WHERE name = $1", row => row.Text(0), name).ConfigureAwait(false)).SingleOrDefault();
+
+    private static void DeleteRules(StoreSession session, string prefix) =>
+        session.Add("DELETE FROM routing_rule WHERE name >= $1 AND name < $2", prefix, prefix + '\u007f');
 
     private static void WriteRules(StoreSession session, IEnumerable<RoutingRule> rules)
     {

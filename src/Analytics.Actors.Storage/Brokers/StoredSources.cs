@@ -26,6 +26,15 @@ internal sealed record StoredSources(string Group, string? ClusterId, long Shift
     public required long Revision { get; init; }
 }
 
+/// <summary>What a node writes when its store takes the id of its brokers without a switch.</summary>
+/// <param name="Expected">The id that the store had when the node decided.</param>
+/// <param name="RestartsSources">True if the brokers do not have the logs that the positions refer to.</param>
+internal sealed record BrokerAdoption(string? Expected, string ClusterId, bool RestartsSources)
+{
+    /// <summary>The time of the newest applied record. A restart of the sources erases the positions, but a return to their brokers must be noticed.</summary>
+    public long? AppliedUntilMs { get; init; }
+}
+
 /// <summary>What a switch of brokers writes. A partition without a row here restarts at its first record.</summary>
 /// <param name="Revision">The <see cref="StoredSources.Revision"/> on which the switch is based.</param>
 internal sealed record BrokerSwitch(long Revision, string ClusterId, StoreNumbering Numbering, string By)

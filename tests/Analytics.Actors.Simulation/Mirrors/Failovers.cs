@@ -58,7 +58,7 @@ internal sealed class Failovers
         var newestMs = cluster.Store.AllPositions().Max(position => (long?)position.LastTimestampMs);
         var facts = new BrokerAdmission
         {
-            HasClusterId = true, HasSameTopic = false, HasSameRecord = null, WasEmbedded = false, AreOthersRunning = false,
+            HasClusterId = true, HasSameTopic = false, HasOtherRecords = false, AreOthersRunning = false, IsReader = true,
             HasOldRecords = workload.Records.Exists(record => record.Offset is not null && record.TimestampMs <= newestMs),
         };
         // Brokers without old records restart the batch ids, so here the operator comes first.

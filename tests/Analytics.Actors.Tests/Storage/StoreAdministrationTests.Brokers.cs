@@ -18,13 +18,25 @@ public abstract partial class StoreAdministrationTests
         var store = (CheckpointStore)(await OpenAsync()).Store;
         await store.UpdateSourcesAsync([Meters], default);
 
-        (await store.AdoptClusterAsync(null, "a", restartsSources: false, default)).ShouldBeTrue();
-        (await store.AdoptClusterAsync(null, "b", restartsSources: true, default)).ShouldBeFalse();
+        (await store.AdoptClusterAsync(new BrokerAdoption(null, "a", RestartsSources: false), default)).ShouldBeTrue();
+        (await store.AdoptClusterAsync(new BrokerAdoption(null, "b", RestartsSources: true), default)).ShouldBeFalse();
         (await store.ReadClusterIdAsync(default)).ShouldBe("a");
         (await store.UpdateSourcesAsync([], default)).ShouldBe([Meters]);
 
-        (await store.AdoptClusterAsync("a", "b", restartsSources: true, default)).ShouldBeTrue();
+        (await store.AdoptClusterAsync(new BrokerAdoption("a", "b", RestartsSources: true) { AppliedUntilMs = 17 }, default)).ShouldBeTrue();
+        (await store.ReadAppliedUntilAsync(default)).ShouldBe(17);
         (await store.UpdateSourcesAsync([], default)).Single().TopicId.ShouldBe(PartitionRow.LeftBehind);
+    }
+
+    [Fact]
+    public async Task A_starting_node_learns_which_sessions_have_found_its_brokers()
+    {
+        var store = (CheckpointStore)(await OpenAsync()).Store;
+        await store.ProposeClusterAsync("n1", "s1", "a", default);
+        await store.ProposeClusterAsync("n2", "s2", "b", default);
+
+        (await store.ProposeClusterAsync("n3", "s3", "a", default)).ShouldBe(["s1", "s3"], ignoreOrder: true);
+        (await store.ProposeClusterAsync("n1", "s4", "b", default)).ShouldBe(["s2", "s4"], ignoreOrder: true);
     }
 
     [Fact]

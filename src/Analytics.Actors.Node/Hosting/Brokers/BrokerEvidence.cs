@@ -22,6 +22,12 @@ internal sealed class BrokerEvidence(
 
     private readonly List<string> topics = [.. rows.Select(row => row.Partition.Topic).Distinct()];
 
+    /// <summary>The time of the newest record that the store had applied when it last adopted other brokers, or null.</summary>
+    public long? EarlierMs { get; init; }
+
+    /// <summary>The time of the newest record that the store is known to have applied, or null if there is none.</summary>
+    public long? NewestMs => NewestOf(positions);
+
     /// <inheritdoc cref="BrokerAdmission.HasSameTopic"/>
     public async Task<bool?> HasSameTopicAsync()
     {
@@ -34,16 +40,16 @@ internal sealed class BrokerEvidence(
         return identified.Exists(row => ids.TryGetValue(row.Partition.Topic, out var id) && ExpectedCluster.IdOf(id) == ExpectedCluster.IdOf(row.TopicId));
     }
 
-    /// <inheritdoc cref="BrokerAdmission.HasSameRecord"/>
-    public async Task<bool?> HasSameRecordAsync()
+    /// <inheritdoc cref="BrokerAdmission.HasOtherRecords"/>
+    public async Task<bool> HasOtherRecordsAsync()
     {
         var furthest = positions.Where(position => position.HasDigest).GroupBy(position => position.Partition)
             .Select(same => same.MaxBy(position => position.Next)!).ToList();
         var logs = await lookup.ReadAsync(furthest.Where(position => Exists(position.Partition))
             .ToDictionary(position => position.Partition, position => (long?)position.Next - 1)).ConfigureAwait(false);
-        if (furthest.Exists(position => logs.GetValueOrDefault(position.Partition)?.Found == position.Digest)) return true;
+        if (furthest.Exists(position => logs.GetValueOrDefault(position.Partition)?.Found == position.Digest)) return false;
         RequireAll(furthest.Select(position => position.Partition).Where(Exists), logs);
-        return furthest.Exists(IsContradicted) ? false : null;
+        return furthest.Exists(IsContradicted);
 
         bool IsContradicted(PartitionPosition position) =>
             !logs.TryGetValue(position.Partition, out var log) || log.Found is not null || position.Next > log.Log.High;
@@ -52,7 +58,7 @@ internal sealed class BrokerEvidence(
     /// <inheritdoc cref="BrokerAdmission.HasOldRecords"/>
     public async Task<bool> HasOldRecordsAsync(KafkaClientOptions kafka, string group, CancellationToken cancellation)
     {
-        if (!positions.Any(position => position.HasDigest)) return false;
+        if (NewestMs is null) return false;
         // An ACL may hide a topic that is full of old records.
         var unlisted = topics.Where(topic => !counts.ContainsKey(topic)).ToList();
         if ((await lookup.MissingAsync(unlisted).ConfigureAwait(false)).Count < unlisted.Count) return true;
@@ -67,21 +73,29 @@ internal sealed class BrokerEvidence(
     public async Task<TopicPartition?> FindOldRecordAsync(
         IReadOnlyList<TopicPartition> partitions, KafkaClientOptions kafka, string group, CancellationToken cancellation)
     {
-        var newestMs = positions.Where(position => position.HasDigest).GroupBy(position => position.Partition.Topic)
-            .ToDictionary(topic => topic.Key, topic => topic.Max(position => RecordTimestamp.Read(position.LastTimestampMs)));
-        if (newestMs.Count == 0 || partitions.Count == 0) return null;
+        if (NewestMs is not { } newestOfAllMs || partitions.Count == 0) return null;
+        var newestMs = positions.GroupBy(position => position.Partition.Topic).ToDictionary(topic => topic.Key, NewestOf);
         var logs = await lookup.ReadAsync(partitions.ToDictionary(partition => partition, _ => (long?)null)).ConfigureAwait(false);
         RequireAll(partitions, logs);
         List<OffsetRange> starts =
             [.. logs.Select(log => new OffsetRange(log.Key, log.Value.Log.Low, Math.Min(log.Value.Log.High, log.Value.Log.Low + FirstOffsets)))];
-        var newestOfAllMs = newestMs.Values.Max();
-        return await Task.Run(() =>
+        try
+        {
+            return await Task.Run(Find, cancellation).ConfigureAwait(false);
+        }
+        catch (TopicException unread)
+        {
+            // Retention removes the first records, and an ACL may be granted later.
+            throw new BrokerUnavailableException(unread.Message, unread);
+        }
+
+        TopicPartition? Find()
         {
             using var reader = new RangeReader(kafka, group, starts, cancellation);
             return reader.TakeAll().Select(fetched => fetched.Record)
-                .Where(record => RecordTimestamp.Read(record.TimestampMs) <= newestMs.GetValueOrDefault(record.Partition.Topic, newestOfAllMs))
+                .Where(record => RecordTimestamp.Read(record.TimestampMs) <= (newestMs.GetValueOrDefault(record.Partition.Topic) ?? newestOfAllMs))
                 .Select(record => (TopicPartition?)record.Partition).FirstOrDefault();
-        }).ConfigureAwait(false);
+        }
     }
 
     /// <exception cref="BrokerUnavailableException">The brokers have not described one of the partitions.</exception>
@@ -92,4 +106,7 @@ internal sealed class BrokerEvidence(
     }
 
     public bool Exists(TopicPartition partition) => partition.Partition < counts.GetValueOrDefault(partition.Topic);
+
+    private long? NewestOf(IEnumerable<PartitionPosition> some) =>
+        some.Where(position => position.HasDigest).Select(position => (long?)RecordTimestamp.Read(position.LastTimestampMs)).Append(EarlierMs).Max();
 }

@@ -5,6 +5,7 @@ using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Identity;
 using Analytics.Actors.Node.Membership;
 using Analytics.Actors.Storage;
+using Analytics.Actors.Storage.Brokers;
 
 namespace Analytics.Actors.Node.Hosting.Brokers;
 
@@ -28,7 +29,7 @@ internal sealed class BrokerGuard(NodeContext context, ClusterRegistrar registra
 
     /// <summary>Why a node that was admitted cannot use its brokers any more, or null.</summary>
     public string? Problem => lookup.ClusterRefusal is { } refusal
-        ? $"The node has stopped using Kafka at {Address}. {refusal} Restore the address. To move to these brokers, {Switch}."
+        ? $"The node has stopped using Kafka at {Address}. {refusal} Restore the address, and restart the node. To move to these brokers, {Switch}."
         : null;
 
     private string Address => context.Options.Kafka.BootstrapServers;
@@ -50,9 +51,19 @@ internal sealed class BrokerGuard(NodeContext context, ClusterRegistrar registra
             }
 
             var others = await RunningOthersAsync(found, cancellation).ConfigureAwait(false);
-            var admission = await DecideAsync(stored, found, others.Count > 0, counts, cancellation).ConfigureAwait(false);
-            if (admission is Admission.OthersRun or Admission.NeedsSwitch) return Explain(stored, found, others);
-            await store.AdoptClusterAsync(stored, found, restartsSources: admission == Admission.NewLogs, cancellation).ConfigureAwait(false);
+            if (found == refusedId) return Explain(stored, found, Admission.NeedsSwitch, others);
+            var evidence = await ReadEvidenceAsync(stored, counts, cancellation).ConfigureAwait(false);
+            var admission = await DecideAsync(stored, found, others.Count > 0, evidence, cancellation).ConfigureAwait(false);
+            if (admission is Admission.SameLogs or Admission.NewLogs)
+            {
+                var adoption = new BrokerAdoption(stored, found, RestartsSources: admission == Admission.NewLogs) { AppliedUntilMs = evidence.NewestMs };
+                await store.AdoptClusterAsync(adoption, cancellation).ConfigureAwait(false);
+                continue;
+            }
+
+            var haveOthersKeptRunning = othersAliveSince is { } since && time.GetElapsedTime(since) > CertainlyRunningAfter;
+            if (admission == Admission.NeedsSwitch || haveOthersKeptRunning) refusedId = found;
+            return Explain(stored, found, admission, others);
         }
     }
 
@@ -60,15 +71,23 @@ internal sealed class BrokerGuard(NodeContext context, ClusterRegistrar registra
     public async Task RefreshAsync(CancellationToken cancellation) =>
         context.Cluster.Id = await store.ReadClusterIdAsync(cancellation).ConfigureAwait(false) ?? context.Cluster.Id;
 
-    private async Task<Admission> DecideAsync(
-        string? stored, string found, bool areOthersRunning, IReadOnlyDictionary<string, int> counts, CancellationToken cancellation)
+    private async Task<BrokerEvidence> ReadEvidenceAsync(string? stored, IReadOnlyDictionary<string, int> counts, CancellationToken cancellation)
     {
-        if (found == refusedId) return Admission.NeedsSwitch;
         var rows = (await store.UpdateSourcesAsync([], cancellation).ConfigureAwait(false)).Where(row => row.Next >= 0).ToList();
         var incarnations = rows.ToDictionary(row => row.Partition, row => row.Incarnation);
         var positions = (await store.ReadPositionsAsync(cancellation).ConfigureAwait(false)).Select(position => position.Position)
-            .Where(position => position.Incarnation == incarnations.GetValueOrDefault(position.Partition, -1));
-        var evidence = new BrokerEvidence(lookup, rows, [.. positions, .. rows.Select(row => row.Position)], counts);
+            .Where(position => position.Incarnation == incarnations.GetValueOrDefault(position.Partition, -1))
+            .Concat(rows.Select(row => row.Position));
+        // The records of an embedded broker end with it, so no other brokers have them.
+        var wasEmbedded = stored is null ? rows.TrueForAll(row => MockCluster.IsMock(row.TopicId)) : stored == ExpectedCluster.Embedded;
+        return new BrokerEvidence(lookup, rows, wasEmbedded ? [] : [.. positions], counts)
+        {
+            EarlierMs = await store.ReadAppliedUntilAsync(cancellation).ConfigureAwait(false),
+        };
+    }
+
+    private async Task<Admission> DecideAsync(string? stored, string found, bool areOthersRunning, BrokerEvidence evidence, CancellationToken cancellation)
+    {
         var hasSameTopic = await evidence.HasSameTopicAsync().ConfigureAwait(false);
         // An embedded broker has lost the records anyway.
         var needsRecords = stored is null && hasSameTopic is null && found != ExpectedCluster.Embedded;
@@ -76,36 +95,38 @@ internal sealed class BrokerGuard(NodeContext context, ClusterRegistrar registra
         {
             HasClusterId = stored is not null,
             HasSameTopic = hasSameTopic,
-            HasSameRecord = needsRecords ? await evidence.HasSameRecordAsync().ConfigureAwait(false) : null,
-            WasEmbedded = stored is null ? rows.TrueForAll(row => MockCluster.IsMock(row.TopicId)) : stored == ExpectedCluster.Embedded,
+            HasOtherRecords = needsRecords && await evidence.HasOtherRecordsAsync().ConfigureAwait(false),
             AreOthersRunning = areOthersRunning,
             HasOldRecords = false,
+            IsReader = context.Options.Roles.Shard && !context.Dependencies.AlignsShards,
         };
-        // Only this decision is worth reading records.
-        if (facts.Decide() != Admission.NewLogs) return facts.Decide();
+        if (facts.HasSameLogs || areOthersRunning) return facts.Decide();
         var group = ShardSettings.PositionsGroupOf(context.Options.Group);
-        facts = facts with { HasOldRecords = await evidence.HasOldRecordsAsync(context.Kafka, group, cancellation).ConfigureAwait(false) };
-        if (facts.Decide() == Admission.NeedsSwitch) refusedId = found;
-        return facts.Decide();
+        return (facts with { HasOldRecords = await evidence.HasOldRecordsAsync(context.Kafka, group, cancellation).ConfigureAwait(false) }).Decide();
     }
 
+    // A node that is still starting may be waiting for the store's brokers. It counts unless it has found the same brokers as this one.
     private async Task<List<string>> RunningOthersAsync(string found, CancellationToken cancellation)
     {
+        var agreeing = await store.ProposeClusterAsync(context.Options.NodeId, registrar.Session, found, cancellation).ConfigureAwait(false);
         await registrar.RefreshAsync(cancellation).ConfigureAwait(false);
-        var started = registrar.Rows.Where(row => row.Entry.Session != registrar.Session && row.IsExpected && row.Entry.State != NodeState.Starting).ToList();
-        othersAliveSince = started.Exists(row => row.IsAlive) ? othersAliveSince ?? time.GetTimestamp() : null;
-        if (othersAliveSince is { } since && time.GetElapsedTime(since) > CertainlyRunningAfter) refusedId = found;
+        var others = registrar.Rows.Where(row => row.IsExpected && !agreeing.Contains(row.Entry.Session)).ToList();
+        var hasStartedNode = others.Exists(row => row.IsAlive && row.Entry.State != NodeState.Starting);
+        othersAliveSince = hasStartedNode ? othersAliveSince ?? time.GetTimestamp() : null;
         // After an outage of the database, all heartbeats are old.
         var mayJudgeSilence = registrar.SteadyFor.TotalMilliseconds >= NodeRow.VanishedAfterMs;
-        return [.. started.Where(row => row.IsAlive || !mayJudgeSilence).Select(row => row.Entry.Node)];
+        return [.. others.Where(row => row.IsAlive || !mayJudgeSilence).Select(row => row.Entry.Node)];
     }
 
-    private string Explain(string? stored, string found, List<string> running)
+    private string Explain(string? stored, string found, Admission admission, List<string> running)
     {
         var own = stored is null ? "another cluster" : $"cluster {stored}";
+        var cause = admission == Admission.NeedsReader
+            ? "Only a node that runs shards can adopt other brokers"
+            : "These brokers may have records that the store has already applied";
         var conflict = running.Count > 0
             ? $"but the store and its running nodes ({string.Join(", ", running)}) belong to {own}"
-            : $"but the store belongs to {own}. These brokers may have records that the store has already applied";
+            : $"but the store belongs to {own}. {cause}";
         return $"The brokers at {Address} belong to Kafka cluster {found}, {conflict}. This node takes no shard and writes nothing. "
             + $"Correct kafka.bootstrapServers and restart the node. To move to these brokers, {Switch}.";
     }

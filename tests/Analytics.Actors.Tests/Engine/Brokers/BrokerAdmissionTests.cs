@@ -6,16 +6,16 @@ public sealed class BrokerAdmissionTests
 {
     private static readonly BrokerAdmission Mirror = new()
     {
-        HasClusterId = true, HasSameTopic = false, HasSameRecord = null, WasEmbedded = false, AreOthersRunning = false, HasOldRecords = true,
+        HasClusterId = true, HasSameTopic = false, HasOtherRecords = false, AreOthersRunning = false, HasOldRecords = true, IsReader = true,
     };
 
     [Fact]
-    public void Other_brokers_are_adopted_only_by_a_stopped_cluster_and_only_without_old_records()
+    public void Other_brokers_are_adopted_only_by_a_reader_of_a_stopped_cluster_and_only_without_old_records()
     {
         Mirror.Decide().ShouldBe(Admission.NeedsSwitch);
         (Mirror with { HasOldRecords = false }).Decide().ShouldBe(Admission.NewLogs);
         (Mirror with { HasOldRecords = false, AreOthersRunning = true }).Decide().ShouldBe(Admission.OthersRun);
-        (Mirror with { WasEmbedded = true }).Decide().ShouldBe(Admission.NewLogs);
+        (Mirror with { HasOldRecords = false, IsReader = false }).Decide().ShouldBe(Admission.NeedsReader);
     }
 
     [Fact]
@@ -23,9 +23,8 @@ public sealed class BrokerAdmissionTests
     {
         var earlier = Mirror with { HasClusterId = false, AreOthersRunning = true };
         (earlier with { HasSameTopic = true }).Decide().ShouldBe(Admission.SameLogs);
-        (earlier with { HasSameRecord = true }).Decide().ShouldBe(Admission.OthersRun, "a mirror can keep the offsets");
-        (earlier with { HasSameTopic = null, HasSameRecord = true }).Decide().ShouldBe(Admission.SameLogs);
-        (earlier with { HasSameTopic = null, HasSameRecord = false }).Decide().ShouldBe(Admission.OthersRun);
-        (earlier with { HasSameTopic = null }).Decide().ShouldBe(Admission.SameLogs, "a new store has nothing to compare");
+        earlier.Decide().ShouldBe(Admission.OthersRun, "a mirror can keep the offsets");
+        (earlier with { HasSameTopic = null }).Decide().ShouldBe(Admission.SameLogs);
+        (earlier with { HasSameTopic = null, HasOtherRecords = true }).Decide().ShouldBe(Admission.OthersRun);
     }
 }
