@@ -1,14 +1,20 @@
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Binary;
+using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Engine.Checkpoints;
 
 namespace Analytics.Actors.Engine.Brokers;
 
 /// <summary>What identifies a record of a mirror, and its offset there.</summary>
-internal readonly record struct MirrorRecord(long Offset, RecordDigest Digest, uint KeyChecksum)
+/// <param name="Envelope">A checksum of the key and the headers.</param>
+internal readonly record struct MirrorRecord(long Offset, RecordDigest Digest, uint Envelope)
 {
-    public static MirrorRecord Of(in LogRecord record) =>
-        new(record.Offset, RecordDigest.Of(record.TimestampMs, record.Value.Span), Checksum.Of(record.Key.GetValueOrDefault().Span));
+    /// <summary>The record's time in Unix milliseconds, or 0 if it has none.</summary>
+    public long TimeMs => Math.Max(0, RecordTimestamp.Read(Digest.TimestampMs));
+
+    /// <param name="headers">A hash of the record's headers.</param>
+    public static MirrorRecord Of(in LogRecord record, int headers) =>
+        new(record.Offset, RecordDigest.Of(record.TimestampMs, record.Value.Span), Checksum.Of(record.Key.GetValueOrDefault().Span) ^ (uint)headers);
 }
 
 /// <summary>
@@ -55,7 +61,7 @@ internal sealed class MirrorRecords
     /// <summary>Ends the records. A mirror may have been stopped during a repetition.</summary>
     public void End() => DropSuspects();
 
-    private static (RecordDigest, uint) IdentityOf(MirrorRecord record) => (record.Digest, record.KeyChecksum);
+    private static (RecordDigest, uint) IdentityOf(MirrorRecord record) => (record.Digest, record.Envelope);
 
     // Without a timestamp, equal records are too common to be taken for repeats.
     private int? OriginalOf(MirrorRecord record) => record.Digest.TimestampMs >= 0 && indexes.TryGetValue(IdentityOf(record), out var index) ? index : null;

@@ -4,7 +4,7 @@ using Analytics.Actors.Engine.Positions;
 namespace Analytics.Actors.Engine.Brokers;
 
 /// <summary>
-/// Decides which records of a mirrored partition a switch must read, and collects them. The host looks up <see cref="Timestamp"/> in the time index, and
+/// Decides which records of a mirrored partition a switch must read, and collects them. The host looks up <see cref="SinceMs"/> in the time index, and
 /// then passes the records from <see cref="From"/> on until the search has enough.
 /// </summary>
 /// <remarks>
@@ -21,6 +21,7 @@ internal sealed class MirrorSearch(StoredSource source, LogRange log, long limit
     private const int MarginRecords = 1_000;
 
     private readonly Anchor? lastKnown = source.Anchors.LastOrDefault(IsKnown);
+    private readonly Anchor? oldest = source.Anchors.Where(IsKnown).MinBy(SearchedFromMs);
     private long? countAtLastKnown;
 
     public StoredSource Source => source;
@@ -35,10 +36,13 @@ internal sealed class MirrorSearch(StoredSource source, LogRange log, long limit
     /// <summary>True if the limit has ended the search before the last position.</summary>
     public bool IsCutShort => ReadCount >= limit && countAtLastKnown is null;
 
-    /// <summary>The raw timestamp at which the search begins, or null if it begins with the log.</summary>
-    public long? Timestamp => source.Anchors.Where(IsKnown).Select(TimestampOf).DefaultIfEmpty().Min() is > 0 and var oldest ? oldest : null;
+    /// <summary>The time at which the search begins, or null if it begins with the log.</summary>
+    public long? SinceMs => oldest is not null && SearchedFromMs(oldest) is > 0 and var sinceMs ? sinceMs : null;
 
-    /// <param name="indexed">The first offset whose timestamp is at least <see cref="Timestamp"/>, or the end of the log.</param>
+    /// <summary><see cref="SinceMs"/> in the unit of the partition's timestamps, or null if no processed record shows that unit.</summary>
+    public long? Timestamp => oldest?.Last is { } last && SinceMs is { } sinceMs ? RecordTimestamp.InUnitOf(last.TimestampMs, sinceMs) : null;
+
+    /// <param name="indexed">The first offset whose time is at least <see cref="SinceMs"/>, or the end of the log.</param>
     public void BeginAt(long indexed)
     {
         // Positions without a record or a time are counted back. Markers of the mirror can double that distance.
@@ -52,22 +56,16 @@ internal sealed class MirrorSearch(StoredSource source, LogRange log, long limit
         if (lastKnown is null) return false;
         Records.Add(record);
         ReadCount++;
-        var timeMs = RecordTimestamp.Read(record.Digest.TimestampMs);
-        var reachesLastKnown = lastKnown.Last is { } wanted ? record.Digest == wanted : timeMs >= lastKnown.SinceMs;
+        var reachesLastKnown = lastKnown.Last is { } wanted ? record.Digest == wanted : record.TimeMs >= lastKnown.SinceMs;
         if (reachesLastKnown) countAtLastKnown ??= Records.All.Count;
 
         var countedForward = source.Anchors[^1].Next - lastKnown.Next;
-        var hasMargin = Records.All.Count - countAtLastKnown >= countedForward + MarginRecords && timeMs > lastKnown.TimeMs + MarginMs;
+        var hasMargin = Records.All.Count - countAtLastKnown >= countedForward + MarginRecords && record.TimeMs > lastKnown.TimeMs + MarginMs;
         var hasEnough = hasMargin && !Records.IsRepeating;
         return !hasEnough && ReadCount < limit;
     }
 
     private static bool IsKnown(Anchor anchor) => anchor.Last is not null || anchor.SinceMs is not null;
 
-    private static long TimestampOf(Anchor anchor) => anchor switch
-    {
-        { TimeMs: null } => 0,
-        { Last: { } last, TimeMs: { } timeMs } => RecordTimestamp.InUnitOf(last.TimestampMs, timeMs - MarginMs),
-        _ => anchor.SinceMs!.Value,
-    };
+    private static long SearchedFromMs(Anchor anchor) => anchor.SinceMs ?? anchor.TimeMs - MarginMs ?? 0;
 }

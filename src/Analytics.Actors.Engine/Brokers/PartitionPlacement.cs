@@ -80,14 +80,18 @@ internal sealed record PartitionPlacement(StoredSource Source, OffsetNumbering N
     }
 
     /// <summary>Returns the partition's row for the new brokers.</summary>
-    public PartitionRow RowWith(string topicId)
+    /// <param name="liveFrom">The broker offset at which an unfinished warm history ends. If null, it ends at the last position.</param>
+    public PartitionRow RowWith(string topicId, long? liveFrom)
     {
         var row = Source.Row with { TopicId = topicId };
+        if (!Source.IsWarming) return row;
         var last = Cuts[^1].Anchor.Next;
-        if (row.WarmUntil <= last) return row;
-        // The rest of the warm history gets shifted offsets.
-        return row with { GapTo = Numbering.Shift + Numbering.BrokerPosition(last) + row.WarmUntil - last };
+        var hasWarmRecords = liveFrom > Numbering.BrokerPosition(last);
+        return row with { GapTo = hasWarmRecords ? Numbering.StoredPosition(liveFrom!.Value) : last };
     }
+
+    /// <summary>Returns true if a shard has yet to read this offset, and the offset does not name its former record any more.</summary>
+    public bool Displaces(long offset) => offset >= Cuts[0].Anchor.Next && (offset >= Cuts[^1].Anchor.Next || !Keeps(offset));
 
     /// <summary>The positions that were placed by a time. They keep that time, because nothing else could place them at the next switch.</summary>
     public IEnumerable<ShardPosition> TimedPositions =>
@@ -95,4 +99,6 @@ internal sealed record PartitionPlacement(StoredSource Source, OffsetNumbering N
         join cut in Cuts on reader.Position.Next equals cut.Anchor.Next
         where cut is { Kind: CutKind.ByTime, Anchor.SinceMs: not null }
         select reader with { Position = reader.Position with { LastTimestampMs = Math.Max(0, cut.Anchor.TimeMs!.Value), LastChecksum = 0 } };
+
+    private bool Keeps(long offset) => Numbering.BrokerOffsetOf(offset) is not null && !Numbering.IsRenamed(offset);
 }

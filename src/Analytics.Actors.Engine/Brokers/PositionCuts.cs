@@ -1,5 +1,3 @@
-using Analytics.Actors.Core.Records.Timestamps;
-
 namespace Analytics.Actors.Engine.Brokers;
 
 /// <summary>How a position was found among the records of a mirror. Only the first value is certain.</summary>
@@ -69,9 +67,6 @@ internal sealed class PositionCuts
         var copies = Enumerable.Range(1, highest).Where(index => records[index - 1].Digest == anchor.Last).ToList();
         if (copies.Count == 0) return null;
         if (copies[^1] >= lowest) copies.RemoveAll(index => index < lowest);
-        // Some mirrors keep the offsets.
-        var formerOffset = search.Source.Numbering.BrokerOffsetOf(anchor.Next - 1);
-        if (copies.Exists(index => records[index - 1].Offset == formerOffset)) copies.RemoveAll(index => records[index - 1].Offset != formerOffset);
         return new Cut(anchor, copies[^1], copies.Count == 1 ? CutKind.Exact : CutKind.Ambiguous);
     }
 
@@ -89,7 +84,8 @@ internal sealed class PositionCuts
         if (anchor.Last is not null) return new Cut(anchor, index, CutKind.RecordMissing);
 
         var hasAllLaterRecords = later is null || (later.IsExact && later.Index == later.Anchor.Next - anchor.Next);
-        var isAtFirstRecord = anchor.SinceMs == 0 && search.Log.Low == 0 && hasAllLaterRecords;
+        var skipsNothing = anchor.SinceMs == 0 || (anchor.SinceMs is null && hasNoRecords);
+        var isAtFirstRecord = skipsNothing && search.Log.Low == 0 && hasAllLaterRecords;
         return new Cut(anchor, index, isAtFirstRecord ? CutKind.Exact : CutKind.ByTime);
     }
 
@@ -109,7 +105,7 @@ internal sealed class PositionCuts
         var gain = 0;
         for (var index = lowest; index < highest; index++)
         {
-            gain += RecordTimestamp.Read(records[index].Digest.TimestampMs) < sinceMs ? 1 : -1;
+            gain += records[index].TimeMs < sinceMs ? 1 : -1;
             if (gain > best.Gain) best = (index + 1, gain);
         }
 

@@ -1,4 +1,3 @@
-using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Engine.Positions;
 
 namespace Analytics.Actors.Engine.Brokers;
@@ -95,7 +94,7 @@ internal sealed class SpanBuilder(StoredSource source, IReadOnlyList<MirrorRecor
         }
     }
 
-    private long TimeOf(int index) => RecordTimestamp.Read(records[index].Digest.TimestampMs);
+    private long TimeOf(int index) => records[index].TimeMs;
 
     private static int CountBelow(List<int> sorted, long value) => sorted.BinarySearch((int)value) is var found && found >= 0 ? found : ~found;
 

@@ -23,6 +23,9 @@ internal sealed record StoredSource(PartitionRow Row, IReadOnlyList<ShardPositio
     /// <summary>The distinct positions, in ascending order.</summary>
     public IReadOnlyList<Anchor> Anchors { get; private init; } = AnchorsOf(Readers);
 
+    /// <summary>True if no shard has reached the end of the partition's warm history.</summary>
+    public bool IsWarming => Row.WarmUntil > Anchors[^1].Next;
+
     /// <summary>The records between the positions whose batches have not ended, ordered by offset.</summary>
     public IReadOnlyList<OpenRecord> OpenRecords { get; init; } = [];
 
@@ -38,16 +41,17 @@ internal sealed record StoredSource(PartitionRow Row, IReadOnlyList<ShardPositio
     }
 
     /// <summary>Returns the source with a time for the shards that have read nothing yet.</summary>
-    /// <param name="startMs">The time from which the topic was to be consumed, or null if it is unknown.</param>
+    /// <param name="startMs">The time from which the topic was to be read, including any warm history, or null if it is unknown.</param>
     public StoredSource StartedAt(long? startMs)
     {
         return this with { Anchors = [.. Anchors.Select(anchor => anchor.Last is null ? anchor with { SinceMs = TimeOf(anchor.Next) } : anchor)] };
 
         long? TimeOf(long next)
         {
+            // After a gap, the mirror may also have the records of the earlier log, which were applied.
+            if (Row.GapFrom >= 0) return null;
             var isFirstOffset = next % OffsetNumbering.ShiftStep == 0;
-            var isTopicStart = next == Row.Next && Row.GapFrom < 0;
-            return isFirstOffset ? 0 : isTopicStart ? startMs : null;
+            return isFirstOffset ? 0 : next == Row.Next ? startMs : null;
         }
     }
 

@@ -77,6 +77,7 @@ internal static class BrokerQueries
         {
             Configuration = await ConfigQueries.ReadAsync(session, number: null).ConfigureAwait(false),
             Starts = await SourceQueries.ReadRulesAsync(session, RoutingRule.StartPrefix).ConfigureAwait(false),
+            Skipped = [.. (await SourceQueries.ReadRulesAsync(session, SkippedRecord.RulePrefix).ConfigureAwait(false)).Select(SkippedRecord.FromRule)],
             Destinations = destinations.Where(destination => !MessageChannel.Is(destination)).ToHashSet(),
             LastUsedMs = heartbeats.Max(),
             Revision = await ReadRevisionAsync(session).ConfigureAwait(false),
@@ -96,6 +97,7 @@ internal static class BrokerQueries
         foreach (var row in change.Rows) update.Add(row.Partition.Topic, row.Partition.Partition, row.TopicId, row.GapTo);
         CheckpointWriter.WritePositions(session, change.Positions);
         WriteRules(session, [new RoutingRule(ClusterRule, change.ClusterId), .. change.Rules]);
+        foreach (var record in change.Unskipped) session.Add("DELETE FROM routing_rule WHERE name = $1", record.ToRule().Name);
         if (change.Numbering.Shift > 0) WriteNumbering(session, change.Numbering);
         var detail = $"switched the store to Kafka cluster {change.ClusterId}";
         NodeQueries.Append(session, [new ClusterEvent("steered", "", null, null, change.By, detail)]);

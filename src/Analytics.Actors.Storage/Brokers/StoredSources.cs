@@ -2,6 +2,7 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Brokers;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Positions;
+using Analytics.Actors.Engine.Routing;
 
 namespace Analytics.Actors.Storage.Brokers;
 
@@ -15,6 +16,8 @@ internal sealed record StoredSources(string Group, string? ClusterId, long Shift
 
     /// <summary>The rules that record when the consumption of each topic began.</summary>
     public required IReadOnlyList<RoutingRule> Starts { get; init; }
+
+    public required IReadOnlyList<SkippedRecord> Skipped { get; init; }
 
     /// <summary>The partitions for which outputs wait in an outbox.</summary>
     public required IReadOnlySet<TopicPartition> Destinations { get; init; }
@@ -44,4 +47,7 @@ internal sealed record BrokerSwitch(long Revision, string ClusterId, StoreNumber
 
     /// <summary>Rules that replace those of the same name.</summary>
     public IReadOnlyList<RoutingRule> Rules { get; init; } = [];
+
+    /// <summary>The skipped records whose offsets name no record, or another one, after the switch.</summary>
+    public IReadOnlyList<SkippedRecord> Unskipped { get; init; } = [];
 }

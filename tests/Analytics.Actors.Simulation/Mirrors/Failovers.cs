@@ -112,7 +112,7 @@ internal sealed class Failovers
         var shift = PartitionPlacement.NextShift(cluster.Settings.Numbering.Shift, sources);
         var placements = sources.ConvertAll(source => PartitionPlacement.Of(Search(source), shift));
         placements.ForEach(Check);
-        cluster.Store.Sources(placements.ConvertAll(placement => placement.RowWith(cluster.Log.TopicId(placement.Source.Partition))));
+        cluster.Store.Sources(placements.ConvertAll(placement => placement.RowWith(cluster.Log.TopicId(placement.Source.Partition), liveFrom: null)));
         var placed = placements.ToDictionary(placement => placement.Source.Row.Source, placement => cluster.Bug.OnNumbering(placement.Numbering));
         // The stored form is part of the switch.
         cluster.Renumber(StoreNumbering.FromRules([.. new StoreNumbering(shift, placed).ToRules()]));
@@ -124,10 +124,10 @@ internal sealed class Failovers
         var log = cluster.Log;
         var records = log.AllRecords(source.Partition).Where(record => !record.IsMarker).ToList();
         var search = new MirrorSearch(source, new LogRange(0, log.End(source.Partition)), limit: 100_000);
-        if (search.Timestamp is { } timestamp) search.BeginAt(records.Find(record => record.TimestampMs >= timestamp)?.Offset ?? search.Log.High);
+        if (search.SinceMs is { } sinceMs) search.BeginAt(records.Find(record => record.TimestampMs >= sinceMs)?.Offset ?? search.Log.High);
         foreach (var record in records.Where(record => record.Offset >= search.From))
         {
-            if (!search.Add(MirrorRecord.Of(new LogRecord(source.Partition, record.Offset, record.TimestampMs, record.Value, record.Key)))) break;
+            if (!search.Add(MirrorRecord.Of(new LogRecord(source.Partition, record.Offset, record.TimestampMs, record.Value, record.Key), headers: 0))) break;
         }
 
         return search;

@@ -23,18 +23,20 @@ internal sealed class MirrorReader(KafkaClientOptions kafka, string group, Posit
         var finishedCount = 0;
         foreach (var some in sources.Chunk(PartitionsAtOnce))
         {
-            var searches = Array.ConvertAll(some, one => new MirrorSearch(one.Source, one.Log, limit));
+            // A finished search leaves the queue, which frees its records.
+            var searches = new Queue<MirrorSearch>(some.Select(one => new MirrorSearch(one.Source, one.Log, limit)));
             await BeginAsync(searches).ConfigureAwait(false);
             await Task.Run(() => ReadAll(searches), cancellation).ConfigureAwait(false);
         }
 
-        void ReadAll(MirrorSearch[] searches)
+        void ReadAll(Queue<MirrorSearch> searches)
         {
-            var ranges = Array.ConvertAll(searches, search => new OffsetRange(search.Source.Partition, search.From, search.Log.High));
+            var ranges = searches.Select(search => new OffsetRange(search.Source.Partition, search.From, search.Log.High)).ToList();
             using var reader = new RangeReader(kafka, group, ranges, cancellation, BufferBytes);
-            foreach (var (range, search) in searches.Index())
+            for (var range = 0; searches.TryDequeue(out var search); range++)
             {
-                while (reader.Take(range) is { } fetched && search.Add(MirrorRecord.Of(fetched.Record))) Count(finishedCount, sources.Count);
+                while (reader.Take(range) is { } fetched && search.Add(MirrorRecord.Of(fetched.Record, HashOf(fetched.Headers))))
+                    Count(finishedCount, sources.Count);
                 reader.Abandon(range);
                 finished(search);
                 finishedCount++;
@@ -42,12 +44,29 @@ internal sealed class MirrorReader(KafkaClientOptions kafka, string group, Posit
         }
     }
 
-    private async Task BeginAsync(MirrorSearch[] searches)
+    private static int HashOf(IReadOnlyList<RecordHeader> headers)
     {
-        var timed = searches.Where(search => search.Timestamp is not null && search.Log.Low < search.Log.High).ToList();
-        var indexed = await lookup.IndexedOffsetsAsync(timed.ToDictionary(search => search.Source.Partition, search => search.Timestamp!.Value))
-            .ConfigureAwait(false);
-        foreach (var search in timed) search.BeginAt(indexed[search.Source.Partition] ?? search.Log.High);
+        var hash = new HashCode();
+        foreach (var header in headers)
+        {
+            hash.Add(header.Name, StringComparer.Ordinal);
+            hash.AddBytes(header.Value);
+        }
+
+        return hash.ToHashCode();
+    }
+
+    // One request serves all partitions whose unit of time is known. The lookup for any unit takes several requests per partition.
+    private async Task BeginAsync(IEnumerable<MirrorSearch> searches)
+    {
+        var timed = searches.Where(search => search.SinceMs is not null && search.Log.Low < search.Log.High).ToList();
+        var timestamps = timed.Where(search => search.Timestamp is not null).ToDictionary(search => search.Source.Partition, search => search.Timestamp!.Value);
+        var indexed = await lookup.IndexedOffsetsAsync(timestamps).ConfigureAwait(false);
+        foreach (var search in timed)
+        {
+            var partition = search.Source.Partition;
+            search.BeginAt(indexed.GetValueOrDefault(partition) ?? (await lookup.FindTimeAsync(partition, search.SinceMs!.Value).ConfigureAwait(false)).Offset);
+        }
     }
 
     private void Count(int finishedCount, int sourceCount)

@@ -1,5 +1,7 @@
+using Analytics.Actors.Core;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Engine.Brokers;
+using Analytics.Actors.Engine.Routing;
 using static System.FormattableString;
 
 namespace Analytics.Actors.Node.Hosting.Brokers;
@@ -14,12 +16,22 @@ internal static class SwitchMessages
         var partition = placement.Source.Partition;
         if (placement.Cuts.FirstOrDefault(cut => !cut.IsExact) is { } first)
             yield return $"{partition} {(placement.StartsLate ? LateStart(first) : Approximation(first))}";
+        if (placement.Source.IsWarming)
+        {
+            yield return $"{partition} has not finished its warm history. The history now ends at the time of the topic's start, "
+                + "or at once if the topic starts at a group's offsets.";
+        }
+
         if (placement.UnidentifiedCount > 0)
         {
             yield return Invariant($"{partition} has open batches of {placement.UnidentifiedCount:#,0} records that cannot be identified on these brokers. ")
                 + "Their results are uploaded in incomplete batches, or become the dead letter \"late-answer\".";
         }
     }
+
+    public static string Unskipped(SkippedRecord record) =>
+        Invariant($"Offset {record.Offset} of {new TopicPartition(record.Source.Topic, record.Source.Partition)} is no longer skipped, ")
+        + "because its record gets another offset. If the record stops a node again, repeat \"store skip\" with the offset that the node names.";
 
     public static string Explain(MirrorSearch search, PlacementFailure failure)
     {

@@ -27,6 +27,9 @@ internal sealed class SwitchPlanner(StoredSources stored, KafkaClientOptions kaf
     // The topics that the current pipeline reads. The store also has the positions of the replay topic and of topics that were removed.
     private readonly Dictionary<string, TopicConfiguration> consumed = ConsumedTopics(stored.Configuration);
 
+    private readonly Dictionary<string, TopicStart> starts =
+        stored.Starts.ToDictionary(TopicStart.TopicOf, rule => TopicStart.FromRule(rule.Rule), StringComparer.Ordinal);
+
     /// <exception cref="SwitchRefusedException">The topics do not fit the store, or a position cannot be placed.</exception>
     /// <exception cref="BrokerUnavailableException">The brokers do not respond.</exception>
     public async Task<SwitchPlan> PlanAsync(CancellationToken cancellation)
@@ -107,16 +110,22 @@ internal sealed class SwitchPlanner(StoredSources stored, KafkaClientOptions kaf
         string clusterId, IReadOnlyDictionary<string, string> topicIds, IReadOnlyDictionary<TopicPartition, PartitionLogInfo> logs,
         CancellationToken cancellation)
     {
-        var starts = stored.Starts.ToDictionary(TopicStart.TopicOf, rule => TopicStart.FromRule(rule.Rule), StringComparer.Ordinal);
         var shift = PartitionPlacement.NextShift(stored.Shift, stored.Sources);
         var sources = stored.Sources.Where(source => IsRead(source) || logs.ContainsKey(source.Partition))
-            .Select(source => source.StartedAt(StartOf(source.Partition.Topic, starts)));
+            .Select(source => source.StartedAt(StartOf(source) is { } startMs ? Math.Max(0, startMs - WarmMsOf(source)) : null));
         var placements = await PlaceAsync([.. sources], logs, shift, cancellation).ConfigureAwait(false);
+        List<PartitionRow> rows = [];
+        foreach (var placement in placements)
+        {
+            var liveFrom = await FindEndOfWarmHistoryAsync(placement.Source).ConfigureAwait(false);
+            rows.Add(placement.RowWith(topicIds.GetValueOrDefault(placement.Source.Partition.Topic, ""), liveFrom));
+        }
 
         var numbering = new StoreNumbering(shift, placements.ToDictionary(placement => placement.Source.Row.Source, placement => placement.Numbering));
         var change = new BrokerSwitch(stored.Revision, clusterId, numbering, options.By)
         {
-            Rows = placements.ConvertAll(placement => placement.RowWith(topicIds.GetValueOrDefault(placement.Source.Partition.Topic, ""))),
+            Rows = rows,
+            Unskipped = [.. stored.Skipped.Where(skip => placements.Exists(one => one.Source.Row.Source == skip.Source && one.Displaces(skip.Offset)))],
             Positions = [.. placements.SelectMany(placement => placement.TimedPositions)],
             // The end offsets at which "latest" began are those of the old brokers, so only its time still applies.
             Rules = [.. starts.Where(start => start.Value.Ends?.Count > 0).Select(start => (start.Value with
@@ -129,8 +138,17 @@ internal sealed class SwitchPlanner(StoredSources stored, KafkaClientOptions kaf
             placement.Source.Partition, placement.IsExact, placement.Backlog, Deleted: placement.StartsLate ? null : 0));
         return new SwitchPlan(stored, clusterId, partitions, change)
         {
-            RepeatCount = read.Sum(placement => placement.RepeatCount), Warnings = [.. read.SelectMany(SwitchMessages.WarningsOf)],
+            RepeatCount = read.Sum(placement => placement.RepeatCount),
+            Warnings = [.. read.SelectMany(SwitchMessages.WarningsOf), .. change.Unskipped.Select(SwitchMessages.Unskipped)],
         };
+    }
+
+    // The distance to that end is useless, because the mirror has other gaps. The offset of a group has no known time.
+    private async Task<long?> FindEndOfWarmHistoryAsync(StoredSource source)
+    {
+        var startsAtGroup = consumed.GetValueOrDefault(source.Partition.Topic)?.Start.Kind == StartKind.Group;
+        if (!source.IsWarming || startsAtGroup || StartOf(source) is not (> 0 and var startMs)) return null;
+        return (await lookup.FindTimeAsync(source.Partition, startMs).ConfigureAwait(false)).Offset;
     }
 
     // A removed topic whose position cannot be placed does not stop the switch. If it is added again, it is read from its first record.
@@ -199,11 +217,13 @@ internal sealed class SwitchPlanner(StoredSources stored, KafkaClientOptions kaf
     private bool IsRead(StoredSource source) =>
         consumed.ContainsKey(source.Partition.Topic) || source.Partition.Topic == ShardSettings.ReplayTopicOf(stored.Group);
 
-    private long? StartOf(string topic, Dictionary<string, TopicStart> starts) => consumed.GetValueOrDefault(topic)?.Start switch
+    private long WarmMsOf(StoredSource source) => source.Row.WarmUntil < 0 ? 0 : consumed.GetValueOrDefault(source.Partition.Topic)?.WarmMs ?? 0;
+
+    private long? StartOf(StoredSource source) => consumed.GetValueOrDefault(source.Partition.Topic)?.Start switch
     {
         null or { Kind: StartKind.Earliest } => 0,
         { Kind: StartKind.Timestamp } start => start.TimestampMs,
-        _ => starts.GetValueOrDefault(topic)?.AtMs,
+        _ => starts.GetValueOrDefault(source.Partition.Topic)?.AtMs,
     };
 
     private static LogRange LogOf(StoredSource source, IReadOnlyDictionary<TopicPartition, PartitionLogInfo> logs) =>

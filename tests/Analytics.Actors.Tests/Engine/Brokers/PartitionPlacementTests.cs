@@ -117,12 +117,64 @@ public sealed class PartitionPlacementTests
         (search.From, search.ReadCount).ShouldBe((8_880, 1_121));
     }
 
-    [Fact]
-    public void The_rest_of_a_warm_history_stays_warm()
+    [Theory]
+    [InlineData(4L, Shift + 4)]
+    [InlineData(1L, 12)]
+    [InlineData(null, 12)]
+    public void The_rest_of_a_warm_history_ends_where_the_mirror_has_its_first_live_record(long? liveFrom, long warmUntil)
     {
-        var source = Source(At(12, "b")) with { Row = new PartitionRow(Partition, 1, 0) { Next = 10, GapTo = 14 } };
+        var source = Source(At(12, "b")) with { Row = new PartitionRow(Partition, 1, 0) { Next = 10, GapTo = 1_000_000 } };
 
-        Place("a b c d e", source).RowWith("id").WarmUntil.ShouldBe(Shift + 4);
+        Place("a b c d e", source).RowWith("id", liveFrom).WarmUntil.ShouldBe(warmUntil);
+    }
+
+    [Fact]
+    public void A_repetition_that_starts_before_the_search_is_no_exact_position_even_at_the_former_offset()
+    {
+        var seconds = Enumerable.Range(0, 400).Concat(Enumerable.Range(0, 402));
+        var mirror = string.Join(' ', seconds.Select(second => $"r{second}@{second}"));
+
+        var placement = Place(mirror, Source(At(400, "r399@399")), limit: 1_000);
+
+        Read(mirror, placement, 400).Select(ValueOf).ShouldBe(["r400", "r401"]);
+        placement.IsExact.ShouldBeFalse();
+    }
+
+    [Fact]
+    public void An_unread_partition_keeps_its_records_without_a_timestamp()
+    {
+        var search = new MirrorSearch(Source(At(0, null)).StartedAt(0), new LogRange(0, 2), limit: 2);
+        for (var offset = 0; offset < 2; offset++) search.Add(MirrorRecord.Of(RecordOf("a", offset) with { TimestampMs = -1 }, headers: 0));
+
+        PartitionPlacement.Of(search, Shift).Backlog.ShouldBe(2);
+    }
+
+    [Fact]
+    public void Records_that_differ_only_in_their_headers_are_no_repeats()
+    {
+        var records = new MirrorRecords();
+        foreach (var (offset, headers) in ((int[])[1, 2, 2]).Index()) records.Add(MirrorRecord.Of(RecordOf("a", offset), headers));
+
+        records.All.Select(record => record.Offset).ShouldBe([0, 1]);
+    }
+
+    [Fact]
+    public void The_start_of_a_replaced_log_is_not_the_start_of_its_mirror()
+    {
+        var source = (Source(At(0, null)) with { Row = new PartitionRow(Partition, 1, 1, GapFrom: 50, GapTo: 0, "re-created") { Next = 0 } }).StartedAt(0);
+
+        Should.Throw<PlacementException>(() => Place("a b", source)).Failure.ShouldBe(PlacementFailure.NothingKnown);
+        Place("", source).IsExact.ShouldBeTrue();
+    }
+
+    [Theory]
+    [InlineData(14, new long[] { 14, 15 })]
+    [InlineData(15, new long[] { 11, 12, 13, 14, 15 })]
+    public void An_unread_offset_is_displaced_unless_its_record_keeps_it(long last, long[] displaced)
+    {
+        var placement = Place("a b c d e", Source(At(11, "a"), At(last, "d")));
+
+        ((long[])[10, 11, 12, 13, 14, 15]).Where(placement.Displaces).ShouldBe(displaced);
     }
 
     [Fact]
@@ -131,6 +183,7 @@ public sealed class PartitionPlacementTests
         var numbering = Place("a b c d e", Source(At(11, "b"), At(13, "d"))).Numbering;
 
         ((long[])[0, 2, 3, 4, 5]).Select(low => numbering.StoredRange(new LogRange(low, 5)).Low).ShouldBe([0, 0, 12, 13, Shift + 5]);
+        numbering.CountBetween(12, Shift + 5).ShouldBe(2);
         numbering.RestartOffset(numbering.StoredRange(new LogRange(0, 5)).Low, new LogRange(0, 5)).ShouldBe(0);
     }
 
@@ -161,11 +214,11 @@ public sealed class PartitionPlacementTests
     {
         var records = RecordsOf(mirror);
         var search = new MirrorSearch(source, new LogRange(0, records.Count == 0 ? 0 : records[^1].Offset + 1), limit);
-        if (search.Timestamp is { } timestamp)
-            search.BeginAt(records.Where(record => record.TimestampMs >= timestamp).Select(record => record.Offset).FirstOrDefault(search.Log.High));
+        if (search.SinceMs is { } sinceMs)
+            search.BeginAt(records.Where(record => record.TimestampMs >= sinceMs).Select(record => record.Offset).FirstOrDefault(search.Log.High));
         foreach (var record in records.Where(record => record.Offset >= search.From))
         {
-            if (!search.Add(MirrorRecord.Of(record))) break;
+            if (!search.Add(MirrorRecord.Of(record, headers: 0))) break;
         }
 
         return search;
