@@ -44,6 +44,45 @@ public sealed class BrokerGuardTests(TwoKafkas kafka) : IDisposable
         (await job.ResultsAsync(kafka.B)).ShouldAllBe(result => result.Count == result.Round);
     }
 
+    [RealKafkaFact]
+    public async Task A_store_that_has_adopted_empty_topics_by_mistake_does_not_apply_its_former_brokers_again()
+    {
+        await (await StartWithRoundsAsync(kafka, 3)).EndAsync();
+        await (await job.Start("a", job.Configure(kafka.B.Bootstrap)).ReadyAsync()).EndAsync();
+
+        var back = job.Start("a", job.Configure(kafka.A.Bootstrap));
+        await back.ProblemAsync(Waits);
+        await back.EndAsync();
+        var (code, text) = await job.TryAsync($"store switch-brokers --config {job.Configure(kafka.A.Bootstrap)}");
+        code.ShouldBe(1, text);
+        text.ShouldContain("--resume-at");
+
+        await job.RunAsync($"store switch-brokers --config {job.Configure(kafka.A.Bootstrap)} --resume-at {job.TimeOf(4):O}");
+        job.Start("a", job.Configure(kafka.A.Bootstrap));
+        job.Send(kafka.A, 4, 5);
+        await job.ExpectAsync(1, 5, kafka.A);
+    }
+
+    [RealKafkaFact]
+    public async Task Other_brokers_are_not_adopted_by_a_resharding_or_an_api_node_nor_beside_a_node_that_waits_for_its_own()
+    {
+        await (await StartWithRoundsAsync(kafka, 1)).EndAsync();
+        var config = job.Configure(kafka.B.Bootstrap);
+        var (code, text) = await job.TryAsync($"store reshard 8 --config {config}");
+        code.ShouldBe(1, text);
+        text.ShouldContain("Only a node that runs shards");
+        var api = job.Start("api", config, settings: "roles=[\"api\"]");
+        await api.ProblemAsync("Only a node that runs shards");
+
+        var slow = job.Start("slow", job.Configure($"127.0.0.1:{FreePorts.Find(1)}"));
+        await api.ProblemAsync("(slow)");
+        await job.Start("b", config).ProblemAsync("(slow)");
+        await slow.EndAsync(Signal.Kill);
+
+        // Nodes that have found the same brokers do not block each other.
+        await api.ReadyAsync();
+    }
+
     [RealKafkaTheory]
     [InlineData(false)]
     [InlineData(true)]

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Tests;
@@ -40,6 +41,12 @@ internal sealed class CountingJob : IDisposable
     /// <summary>The age of round 0 when the job is created.</summary>
     public TimeSpan Age { get; init; } = TimeSpan.FromMinutes(2);
 
+    /// <summary>True to send each gateway's only station under its id, to the partition of its shard.</summary>
+    public bool IsKeyed { get; init; }
+
+    /// <summary>The number of milliseconds in one unit of the Kafka timestamps.</summary>
+    public int TimestampUnitMs { get; init; } = 1;
+
     public string Folder => folder.Path;
 
     /// <summary>A SQLite path or a PostgreSQL connection string.</summary>
@@ -52,7 +59,7 @@ internal sealed class CountingJob : IDisposable
         await File.WriteAllTextAsync(folder.File("pipeline.json"), $$"""
             {
               "timeZone": "+00:00",
-              "topics": { "{{Topic}}": { "envelope": "list", "fields": ["round"], "start": "earliest" } },
+              "topics": { "{{Topic}}": { "envelope": "list", "fields": ["round"], "start": "earliest", "keyed": {{(IsKeyed ? "true" : "false")}} } },
               "modules": {
                 "count": {
                   "topics": ["{{Topic}}"], "code": "python:job:count", "output": "{{Output}}", "callTimeout": "5min", "history": "1d",
@@ -125,7 +132,7 @@ internal sealed class CountingJob : IDisposable
         for (var round = first; round <= last; round++)
         {
             if (isTransactional) producer.BeginTransaction();
-            for (var gateway = 0; gateway < Gateways; gateway++) producer.Produce(new TopicPartition(Topic, gateway % Partitions), Record(gateway, round));
+            for (var gateway = 0; gateway < Gateways; gateway++) producer.Produce(PartitionOf(gateway), Record(gateway, round));
             if (isTransactional) producer.CommitTransaction(Waiting.Timeout);
             else producer.Flush(Waiting.Timeout).ShouldBe(0);
         }
@@ -172,16 +179,22 @@ internal sealed class CountingJob : IDisposable
         }
     }
 
+    public DateTime TimeOf(int round) => DateTime.UnixEpoch.AddMilliseconds(createdMs - (long)Age.TotalMilliseconds + (round * StepMs));
+
     public void Dispose()
     {
         nodes.ForEach(node => node.Dispose());
         folder.Dispose();
     }
 
+    private string KeyOf(int gateway) => IsKeyed ? $"S{gateway}-0" : $"G{gateway}";
+
+    private TopicPartition PartitionOf(int gateway) => new(Topic, IsKeyed ? Murmur2.Partition(KeyOf(gateway), Partitions) : gateway % Partitions);
+
     private Message<string, string> Record(int gateway, int round) => new()
     {
-        Key = $"G{gateway}",
-        Timestamp = new Timestamp(createdMs - (long)Age.TotalMilliseconds + (round * StepMs), TimestampType.CreateTime),
+        Key = KeyOf(gateway),
+        Timestamp = new Timestamp(Timestamp.DateTimeToUnixTimestampMs(TimeOf(round)) / TimestampUnitMs, TimestampType.CreateTime),
         Value = $"[{string.Join(',', Enumerable.Range(0, StationsPerGateway).Select(number => $$"""{"stationId":"S{{gateway}}-{{number}}","round":{{round}}}"""))}]",
     };
 }

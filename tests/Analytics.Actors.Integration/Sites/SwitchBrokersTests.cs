@@ -1,6 +1,7 @@
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Tests;
+using Confluent.Kafka;
 
 namespace Analytics.Actors.Integration.Sites;
 
@@ -71,18 +72,18 @@ public sealed class SwitchBrokersTests(TwoKafkas kafka)
         var connection = $"--config {config} --address {node.Address}";
 
         batchId.ShouldBe($"{job.Topic}:0:1000000000006");
-        (await job.RunAsync($"modules try count --station S0-0 --at {batchId} {connection}")).ShouldMatch("\"round\": ?4");
+        (await job.RunAsync($"modules try count --station S0-0 --at {batchId} {connection}")).ShouldContain("round: 4");
         await Wait.UntilAsync(
             async () => (await job.RunAsync($"recompute --module count --since 1h --out /dev/stdout {connection}")).Contains(batchId, StringComparison.Ordinal),
             Waiting.Timeout, () => "recomputed results have the live ids once the node has committed to its group");
         await Wait.UntilAsync(
-            async () => (await node.GetAsync("/api/v1/stations/S0-0/results?module=count"))?.GetRawText().Contains(batchId, StringComparison.Ordinal) == true,
+            async () => (await node.GetAsync("/api/v1/stations/S0-0/history?module=count"))?.GetRawText().Contains(batchId, StringComparison.Ordinal) == true,
             Waiting.Timeout, () => "the history reads the new output topic");
         await Wait.UntilAsync(
             async () => (await node.GetAsync("/api/v1/sources"))!.Value.EnumerateArray().All(source => source.GetProperty("lag").GetRawText() is "0" or "null"),
             Waiting.Timeout, () => "there is no lag");
 
-        await job.RunAsync($"positions set {job.Topic} --to earliest --yes --address {node.Address}");
+        await job.RunAsync($"positions set {job.Topic} --to earliest --address {node.Address}");
         await Wait.UntilAsync(
             async () => (await job.ResultsAsync(kafka.B)).Count(result => result.Round == 1) == 40, Waiting.Timeout, () => "all records are read again");
     }
@@ -105,7 +106,7 @@ public sealed class SwitchBrokersTests(TwoKafkas kafka)
         job.Send(kafka.B, 1, 7);
         await RefusesAsync("--search-limit 5", $"{job.Topic}[0]", $"{job.Topic}[1]", "--resume-at");
 
-        (await job.RunAsync($"store switch-brokers --dry-run --config {config} --search-limit 5 --resume-at 1m")).ShouldContain("resumes by time");
+        (await job.RunAsync($"store switch-brokers --dry-run --config {config} --search-limit 5 --resume-at 1min")).ShouldContain("resumes by time");
         (await job.RunAsync($"store show --config {config}")).ShouldBe(before);
         admin.Topics().Keys.ShouldNotContain(job.Output);
 
@@ -120,6 +121,51 @@ public sealed class SwitchBrokersTests(TwoKafkas kafka)
             code.ShouldBe(1, text);
             foreach (var part in parts) text.ShouldContain(part);
         }
+    }
+
+    [RealKafkaFact, Trait(Suite.Trait, Suite.Faults)]
+    public async Task A_keyed_topic_is_switched_with_the_two_settings_that_an_embedded_node_has_and_reports_a_displaced_skip()
+    {
+        using var job = new CountingJob { IsKeyed = true, Partitions = 4, Gateways = 12, StationsPerGateway = 1 };
+        await RunRoundsAndStopAsync(job, 4);
+        job.Send(kafka.B, 3, 6);
+        await job.RunAsync($"store skip {job.Topic} 0 999 --config {job.Configure(kafka.A.Bootstrap)}");
+        File.Move(Path.Combine(job.Folder, "pipeline.json"), Path.Combine(job.Folder, "elsewhere"));
+
+        var text = await job.RunAsync($"store switch-brokers --set store.path={job.Store} --set kafka.bootstrapServers={kafka.B.Bootstrap}");
+
+        text.Split('\n').Single(line => line.StartsWith("Warning", StringComparison.Ordinal)).ShouldContain($"Offset 999 of {job.Topic}[0] is no longer skipped");
+        File.Move(Path.Combine(job.Folder, "elsewhere"), Path.Combine(job.Folder, "pipeline.json"));
+        job.Start("b", job.Configure(kafka.B.Bootstrap));
+        await job.ExpectAsync(1, 6, kafka.A, kafka.B);
+    }
+
+    [RealKafkaFact, Trait(Suite.Trait, Suite.Faults)]
+    public async Task A_chosen_time_is_found_among_timestamps_in_seconds()
+    {
+        using var job = new CountingJob { TimestampUnitMs = 1_000, StepMs = 2_000 };
+        await RunRoundsAndStopAsync(job, 4);
+        job.Send(kafka.B, 1, 6);
+
+        var between = job.TimeOf(4).AddMilliseconds(500);
+        await job.RunAsync($"store switch-brokers --config {job.Configure(kafka.B.Bootstrap)} --search-limit 3 --resume-at {between:O}");
+
+        job.Start("b", job.Configure(kafka.B.Bootstrap));
+        await job.ExpectAsync(1, 6, kafka.A, kafka.B);
+    }
+
+    [RealKafkaFact, Trait(Suite.Trait, Suite.Faults)]
+    public async Task A_drill_on_the_live_brokers_counts_what_retention_has_deleted()
+    {
+        using var job = new CountingJob();
+        await RunRoundsAndStopAsync(job, 2);
+        job.Send(kafka.A, 3, 6);
+        using var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = kafka.A.Bootstrap }).Build();
+        await admin.DeleteRecordsAsync([new TopicPartitionOffset(job.Topic, 0, 7)]);
+
+        var text = await job.RunAsync($"store switch-brokers --dry-run --config {job.Configure(kafka.A.Bootstrap)}");
+
+        text.ShouldMatch($"{job.Topic} +2 +0 +13 +3");
     }
 
     [ReleaseFact, Trait(Suite.Trait, Suite.Faults)]
