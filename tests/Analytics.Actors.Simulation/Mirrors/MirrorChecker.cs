@@ -19,6 +19,7 @@ internal sealed partial class MirrorChecker(Cluster cluster, MirrorWorkload work
 
     public void Verify()
     {
+        cluster.Checkers.Uploads = events.OfType<Uploaded>().Count();
         var results = events.OfType<Uploaded>().SelectMany(upload => ResultsIn(upload.Value.Span)).ToList();
         foreach (var topic in (string[])[MirrorWorkload.Lists, MirrorWorkload.Keyed])
         {

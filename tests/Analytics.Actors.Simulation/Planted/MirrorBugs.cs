@@ -1,4 +1,3 @@
-using Analytics.Actors.Engine.Brokers;
 using Analytics.Actors.Engine.Positions;
 
 namespace Analytics.Actors.Simulation;

@@ -1,5 +1,4 @@
 using System.Text;
-using Analytics.Actors.Node.History;
 using Analytics.Actors.Node.History.Journal;
 
 namespace Analytics.Actors.Tests.Node.History;
