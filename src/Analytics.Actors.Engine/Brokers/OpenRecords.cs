@@ -3,6 +3,7 @@ using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Engine.Batches;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Outputs;
+using Analytics.Actors.Engine.Positions;
 using Analytics.Actors.Engine.Routing;
 
 namespace Analytics.Actors.Engine.Brokers;
@@ -55,7 +56,9 @@ internal sealed class OpenRecords
     private void Add(in PendingBatch batch)
     {
         var isNamedByOffset = batch.BatchId == TopicBatches.IdOf(new TopicPartition(batch.Source.Topic, batch.Source.Partition), batch.Offset);
-        if (!isNamedByOffset || batch.RecordMs <= 0) return;
+        var wasRenamed = OffsetNumbering.ShiftIn(batch.BatchId) > 0;
+        var isOfRecord = isNamedByOffset || wasRenamed;
+        if (!isOfRecord || batch.RecordMs <= 0) return;
         timesByOffset.TryAdd(batch.Source, []);
         timesByOffset[batch.Source][batch.Offset] = batch.RecordMs;
     }
