@@ -1,4 +1,5 @@
 using Analytics.Actors.Integration.Support;
+using Analytics.Actors.Kafka;
 using Analytics.Actors.Tests;
 
 namespace Analytics.Actors.Integration.Sites;
@@ -31,6 +32,17 @@ public sealed class BrokerGuardTests(TwoKafkas kafka) : IDisposable
         await job.ExpectAsync(1, 6, kafka.A);
         using var admin = new KafkaAdmin(kafka.B.Bootstrap);
         admin.Topics().Keys.Where(topic => topic.StartsWith(job.Group, StringComparison.Ordinal)).ShouldBe([job.Topic]);
+    }
+
+    [RealKafkaFact]
+    public async Task A_running_node_that_had_found_the_same_wrong_brokers_at_first_still_blocks_a_stray_node()
+    {
+        await StartWithRoundsAsync(kafka, 1);
+        using var lookup = new PositionLookup(new KafkaClientOptions { BootstrapServers = kafka.B.Bootstrap }, "test", timeout: Waiting.Timeout);
+        var wrongId = await lookup.ClusterIdAsync();
+        await ChangeOneRowAsync($"INSERT INTO routing_rule (name, rule) SELECT 'kafka proposal a', session || ' {wrongId}' FROM cluster_node");
+
+        await job.Start("stray", job.Configure(kafka.B.Bootstrap)).ProblemAsync("Other nodes (a)");
     }
 
     [RealKafkaFact]
@@ -196,11 +208,13 @@ public sealed class BrokerGuardTests(TwoKafkas kafka) : IDisposable
         return node;
     }
 
-    private async Task ForgetClusterAsync()
+    private Task ForgetClusterAsync() => ChangeOneRowAsync("DELETE FROM routing_rule WHERE name = 'kafka cluster'");
+
+    private async Task ChangeOneRowAsync(string statement)
     {
         await using var store = StoreConnection.ToSqlite(job.Store);
         await using var command = store.CreateCommand();
-        command.CommandText = "DELETE FROM routing_rule WHERE name = 'kafka cluster'";
+        command.CommandText = statement;
         (await command.ExecuteNonQueryAsync()).ShouldBe(1);
     }
 }

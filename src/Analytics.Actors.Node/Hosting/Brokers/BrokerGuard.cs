@@ -110,24 +110,25 @@ internal sealed class BrokerGuard(NodeContext context, ClusterRegistrar registra
     {
         var agreeing = await store.ProposeClusterAsync(context.Options.NodeId, registrar.Session, found, cancellation).ConfigureAwait(false);
         await registrar.RefreshAsync(cancellation).ConfigureAwait(false);
-        var others = registrar.Rows.Where(row => row.IsExpected && !agreeing.Contains(row.Entry.Session)).ToList();
+        var others = registrar.Rows.Where(row => row.IsExpected && !Agrees(row.Entry)).ToList();
         var hasStartedNode = others.Exists(row => row.IsAlive && row.Entry.State != NodeState.Starting);
         othersAliveSince = hasStartedNode ? othersAliveSince ?? time.GetTimestamp() : null;
         // After an outage of the database, all heartbeats are old.
         var mayJudgeSilence = registrar.SteadyFor.TotalMilliseconds >= NodeRow.VanishedAfterMs;
         return [.. others.Where(row => row.IsAlive || !mayJudgeSilence).Select(row => row.Entry.Node)];
+
+        // A started node uses the store's brokers, whatever it had found at first.
+        bool Agrees(NodeEntry node) => node.State == NodeState.Starting && agreeing.Contains(node.Session);
     }
 
     private string Explain(string? stored, string found, Admission admission, List<string> running)
     {
         var own = stored is null ? "another cluster" : $"cluster {stored}";
-        var cause = admission == Admission.NeedsReader
-            ? "Only a node that runs shards can adopt other brokers"
-            : "These brokers may have records that the store has already applied";
-        var conflict = running.Count > 0
-            ? $"but the store and its running nodes ({string.Join(", ", running)}) belong to {own}"
-            : $"but the store belongs to {own}. {cause}";
-        return $"The brokers at {Address} belong to Kafka cluster {found}, {conflict}. This node takes no shard and writes nothing. "
+        var cause = running.Count > 0 ? $"Other nodes ({string.Join(", ", running)}) are running or starting with other brokers."
+            : admission == Admission.NeedsReader ? "Only a node that runs shards can adopt these brokers."
+            : "These brokers may have records that the store has already applied.";
+        return $"The brokers at {Address} belong to Kafka cluster {found}, but the store belongs to {own}. {cause} "
+            + "This node takes no shard and writes nothing. "
             + $"Correct kafka.bootstrapServers and restart the node. To move to these brokers, {Switch}.";
     }
 }
