@@ -422,7 +422,7 @@ internal static class CommandRoot
         var json = NodeClient.Json();
         var force = new Option<bool>(
             "--force") { Description = "Renew even while nodes are connected. Those nodes are fenced and must be restarted." };
-        var show = new Command("show", "Show the store id, group and schema version, and each shard's epoch, checkpoint and last owner.")
+        var show = new Command("show", "Show the store id, group, Kafka cluster and schema version, and each shard's epoch, checkpoint and last owner.")
         {
             config, set, json,
         };
