@@ -72,8 +72,7 @@ internal sealed class RecordRouting
     /// when other producers write to the same output topic.
     /// </summary>
     public bool IsApplied(TopicPartition partition, in Origin origin) =>
-        (origin.Store == settings.StoreId || settings.EarlierStores.Contains(origin.Store)) && routes.ContainsKey(partition.Topic)
-        && settings.Pipeline.IsLocalOutput(partition.Topic);
+        settings.HasWritten(origin) && routes.ContainsKey(partition.Topic) && settings.Pipeline.IsLocalOutput(partition.Topic);
 
     /// <summary>
     /// Adds the record's station events and manifests to <paramref name="into"/>. If an exception occurs, the whole record becomes a dead
@@ -244,7 +243,7 @@ internal sealed class RecordRouting
     private ReplayedRecord? ReadReplay(in LogRecord record, out string problem)
     {
         problem = "";
-        if (!Origin.TryParse(record.Origin, out var origin) || origin.Store != settings.StoreId)
+        if (!Origin.TryParse(record.Origin, out var origin) || !settings.HasWritten(origin))
         {
             problem = $"The replayed record belongs to another store. Its origin is '{record.Origin}', and this store is '{settings.StoreId}'.";
             return null;

@@ -31,6 +31,9 @@ internal sealed record ShardSettings
     /// <summary>The previous ids of the store.</summary>
     public EarlierStores EarlierStores { get; init; } = EarlierStores.None;
 
+    /// <summary>Returns true if this store has written the output, under its present id or an earlier one.</summary>
+    public bool HasWritten(in Origin origin) => origin.Store == StoreId || EarlierStores.Contains(origin.Store);
+
     /// <summary>How the stored offsets relate to those of the brokers.</summary>
     public StoreNumbering Numbering { get; init; } = StoreNumbering.Unchanged;
 

@@ -66,7 +66,7 @@ internal sealed class BatchInbox(ShardSettings settings, ShardOutputs outputs, B
     private void ApplyOutcomes(BatchEnvelope envelope, in LogRecord record, long nowMs)
     {
         if (envelope.Outcomes.Count == 0) return;
-        if (!Origin.TryParse(envelope.Origin, out var origin) || (origin.Store != settings.StoreId && !settings.EarlierStores.Contains(origin.Store)))
+        if (!Origin.TryParse(envelope.Origin, out var origin) || !settings.HasWritten(origin))
         {
             outputs.Reject(BadEnvelope(
                 record, $"The outcomes belong to another store. Their origin is '{envelope.Origin}', and this store is '{settings.StoreId}'.", nowMs));

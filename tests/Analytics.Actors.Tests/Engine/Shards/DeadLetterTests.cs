@@ -8,8 +8,10 @@ using Analytics.Actors.Core.Windows.Shaping;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Engine.Outputs;
+using Analytics.Actors.Storage.Sqlite;
 using Analytics.Actors.Tests.Core.Pipeline;
 using Analytics.Actors.Tests.Engine.Batches;
+using Analytics.Actors.Tests.Storage;
 using static Analytics.Actors.Tests.Engine.CoreNode;
 using static Analytics.Actors.Tests.Engine.SmallPipelines;
 
@@ -195,6 +197,39 @@ public class DeadLetterTests
             Rows(node).Count.ShouldBe(8);
             node.Uploads("m").Count(upload => ((string)upload["batch_id"]!).StartsWith(Group, StringComparison.Ordinal)).ShouldBe(8, $"crash at step {crash}");
         }
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_replay_that_no_shard_has_read_is_applied_once_after_a_restore(bool isAfterBackup)
+    {
+        using var file = new DatabaseFile();
+        using var backup = new MemoryStream();
+        var node = new CoreNode(Numbers, new CoreNodeOptions { Shards = 2, OpenStore = () => new SqliteCheckpointStore(file.Path) });
+        node.Produce(Meters, """[{"stationId":"S1","value":"text"}]""");
+        node.Restart(PipelineFiles.Valid(Anything));
+        node.Leaderless.Add(new TopicPartition(Group + ".replays", 0));
+        if (!isAfterBackup) Request(node);
+        await using (var live = new SqliteCheckpointStore(file.Path)) await live.BackUpAsync(backup, default);
+        Request(node);
+        node.Close();
+        node.Calls.ShouldBeEmpty();
+
+        backup.Position = 0;
+        await using (var stopped = new SqliteCheckpointStore(file.Path))
+        {
+            await stopped.RestoreAsync(backup, default);
+            await stopped.RenewAsync(force: false, default);
+        }
+
+        node.Leaderless.Clear();
+        node.Restart();
+        Request(node);
+
+        Values(node, "S1").ShouldBe("""["text"]""");
+        Rows(node).ShouldHaveSingleItem().State.ShouldBe(DeadLetterState.Replayed);
+        node.Close();
     }
 
     [Fact]
