@@ -50,10 +50,11 @@ public sealed class BrokerGuardTests(TwoKafkas kafka) : IDisposable
     {
         await (await StartWithRoundsAsync(kafka, 3)).EndAsync();
         job.Send(kafka.B, 4, 9);
-        job.Start("b", job.Configure(kafka.B.Bootstrap));
+        var node = job.Start("b", job.Configure(kafka.B.Bootstrap));
 
         await Wait.UntilAsync(async () => (await job.ResultsAsync(kafka.B)).Count == 6 * 40, Waiting.Timeout, () => "all new records are processed");
         (await job.ResultsAsync(kafka.B)).ShouldAllBe(result => result.Count == result.Round);
+        (node.Process.Output + node.Process.Errors).ShouldContain("The store has moved from cluster");
     }
 
     [RealKafkaFact]

@@ -57,7 +57,8 @@ internal sealed class BrokerGuard(NodeContext context, ClusterRegistrar registra
             if (admission is Admission.SameLogs or Admission.NewLogs)
             {
                 var adoption = new BrokerAdoption(stored, found, RestartsSources: admission == Admission.NewLogs) { AppliedUntilMs = evidence.NewestMs };
-                await store.AdoptClusterAsync(adoption, cancellation).ConfigureAwait(false);
+                var isAdopted = await store.AdoptClusterAsync(adoption, cancellation).ConfigureAwait(false);
+                if (isAdopted && adoption.RestartsSources) ReportMove(stored, found);
                 continue;
             }
 
@@ -121,13 +122,22 @@ internal sealed class BrokerGuard(NodeContext context, ClusterRegistrar registra
         bool Agrees(NodeEntry node) => node.State == NodeState.Starting && agreeing.Contains(node.Session);
     }
 
+    private void ReportMove(string? stored, string found)
+    {
+        var text = $"The store has moved from {NameOf(stored)} to Kafka cluster {found} at {Address}, which has no old records. "
+            + "All source topics are read from their first records, and batch ids start again.";
+        context.Observer.Warn(text);
+        registrar.Report(new ClusterEvent("gap", context.Options.NodeId, null, null, "", text));
+    }
+
+    private static string NameOf(string? stored) => stored is null ? "another cluster" : $"cluster {stored}";
+
     private string Explain(string? stored, string found, Admission admission, List<string> running)
     {
-        var own = stored is null ? "another cluster" : $"cluster {stored}";
         var cause = running.Count > 0 ? $"Other nodes ({string.Join(", ", running)}) are running or starting with other brokers."
             : admission == Admission.NeedsReader ? "Only a node that runs shards can adopt these brokers."
             : "These brokers may have records that the store has already applied.";
-        return $"The brokers at {Address} belong to Kafka cluster {found}, but the store belongs to {own}. {cause} "
+        return $"The brokers at {Address} belong to Kafka cluster {found}, but the store belongs to {NameOf(stored)}. {cause} "
             + "This node takes no shard and writes nothing. "
             + $"Correct kafka.bootstrapServers and restart the node. To move to these brokers, {Switch}.";
     }
