@@ -75,7 +75,7 @@ internal sealed record PartitionPlacement(StoredSource Source, OffsetNumbering N
             Backlog = search.Log.High - numbering.BrokerPosition(cuts[0].Anchor.Next),
             RepeatCount = search.Records.RepeatCount,
             UnidentifiedCount = spans.UnidentifiedCount,
-            StartsLate = isAtLogStart && (cuts[0].Kind == CutKind.RecordMissing || search.Log.Low > 0),
+            StartsLate = isAtLogStart && (cuts.Any(cut => cut is { Kind: CutKind.RecordMissing, Index: 0 }) || search.Log.Low > 0),
         };
     }
 

@@ -63,7 +63,7 @@ internal static class SwitchMessages
         CutKind.Ambiguous => $"has several records like its last processed one{TimeOf(cut)}, and resumes after the last of them. Records may be skipped.",
         CutKind.RecordMissing => $"resumes by time, because these brokers lack its last processed record{TimeOf(cut)}. "
             + "Records near that time may be missing or count twice.",
-        CutKind.ByTime => $"resumes by time{TimeOf(cut)}, because no processed record marks its position.",
+        CutKind.ByTime => $"resumes by time{TimeOf(cut)}, because a shard has stored no record for its position.",
         _ => "resumes at a position that was counted from that of another shard. If the source had transactions, some records count twice or are skipped.",
     };
 

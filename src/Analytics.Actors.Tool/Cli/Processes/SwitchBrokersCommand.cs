@@ -2,8 +2,10 @@ using System.CommandLine;
 using System.Globalization;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Times;
+using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting.Brokers;
+using Analytics.Actors.Storage.Brokers;
 using Analytics.Actors.Tool.Cli.Administration;
 using Analytics.Actors.Tool.Cli.Topics;
 using Analytics.Actors.Tool.Terminal;
@@ -50,7 +52,7 @@ internal static class SwitchBrokersCommand
             The command finds the last processed record of each position on the brokers, and lets the nodes resume after it. It writes nothing to Kafka.
 
             Examples:
-              analytics store switch-brokers --dry-run --set kafka.bootstrapServers=kafka-b:9092
+              analytics store switch-brokers --dry-run --set store.path=restored.db --set kafka.bootstrapServers=kafka-b:9092
               analytics store switch-brokers --config /etc/analytics/production.json
             """);
         return command;
@@ -61,10 +63,10 @@ internal static class SwitchBrokersCommand
     {
         if (options.SearchLimit < 1) throw new BadArgumentsException($"--search-limit must be at least 1, but is {options.SearchLimit}.");
         if (options is { IsFromStart: true, ResumeAtMs: not null }) throw new BadArgumentsException("Use either --from-start or --resume-at.");
+        if (options.ResumeAtMs > DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()) throw new BadArgumentsException("--resume-at must not be in the future.");
         await using var store = node.Store.Connect();
         var stored = await store.ReadSourcesAsync(stop).ConfigureAwait(false);
-        using var planner = new SwitchPlanner(stored, node.ToKafkaClientOptions(), options, error.WriteLine, TimeProvider.System);
-        var plan = await planner.PlanAsync(stop).ConfigureAwait(false);
+        var plan = await PlanAsync(stored, node, options, error, stop).ConfigureAwait(false);
         foreach (var line in Describe(plan, node.Kafka.BootstrapServers)) await output.WriteLineAsync(line).ConfigureAwait(false);
 
         if (plan.Change is { } change && !isDryRun)
@@ -78,6 +80,19 @@ internal static class SwitchBrokersCommand
             : "The store now belongs to these brokers. Configure them on every node, and start the nodes.";
         await output.WriteLineAsync(conclusion).ConfigureAwait(false);
         return CommandRoot.Done;
+    }
+
+    private static async Task<SwitchPlan> PlanAsync(StoredSources stored, NodeOptions node, SwitchOptions options, TextWriter error, CancellationToken stop)
+    {
+        using var planner = new SwitchPlanner(stored, node.ToKafkaClientOptions(), options, error.WriteLine, TimeProvider.System);
+        try
+        {
+            return await planner.PlanAsync(stop).ConfigureAwait(false);
+        }
+        catch (BrokerUnavailableException failed)
+        {
+            throw new BrokerUnavailableException($"Kafka at {node.Kafka.BootstrapServers}: {failed.Message.TrimEnd('.')}. The store is unchanged.", failed);
+        }
     }
 
     private static IEnumerable<string> Describe(SwitchPlan plan, string address)

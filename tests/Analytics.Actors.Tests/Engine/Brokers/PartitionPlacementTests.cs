@@ -98,6 +98,10 @@ public sealed class PartitionPlacementTests
     }
 
     [Fact]
+    public void A_mirror_that_starts_after_a_later_position_starts_late_for_an_unread_shard_too() =>
+        Place("e f", Source(At(0, null), At(2, "b")).StartedAt(0)).StartsLate.ShouldBeTrue();
+
+    [Fact]
     public void Positions_that_nothing_supports_are_refused_until_an_operator_gives_a_time()
     {
         Should.Throw<PlacementException>(() => Place("a b", Source(At(7, null)))).Failure.ShouldBe(PlacementFailure.NothingKnown);
