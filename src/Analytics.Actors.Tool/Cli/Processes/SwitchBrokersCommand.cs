@@ -52,7 +52,7 @@ internal static class SwitchBrokersCommand
             The command finds the last processed record of each position on the brokers, and lets the nodes resume after it. It writes nothing to Kafka.
 
             Examples:
-              analytics store switch-brokers --dry-run --set store.path=restored.db --set kafka.bootstrapServers=kafka-b:9092
+              analytics store switch-brokers --dry-run --config drill.json
               analytics store switch-brokers --config /etc/analytics/production.json
             """);
         return command;
