@@ -43,7 +43,7 @@ internal sealed class PositionLookup : IDisposable
     private readonly OffsetLookup lookup;
     private readonly PartitionOffsets starts, ends;
     private readonly ExpectedCluster? cluster;
-    private readonly string group;
+    private readonly string address, group;
     private readonly TimeSpan timeout;
     private readonly IConsumer<byte[]?, byte[]?> reader;
 
@@ -58,6 +58,7 @@ internal sealed class PositionLookup : IDisposable
     /// <param name="group">The group whose committed offsets are queried. The group is never joined.</param>
     public PositionLookup(KafkaClientOptions options, string group, ClientLog? log = null, TimeSpan? timeout = null)
     {
+        address = options.BootstrapServers;
         this.group = group;
         cluster = options.Cluster;
         logger = new ClientLogger("positions", log);
@@ -200,7 +201,7 @@ internal sealed class PositionLookup : IDisposable
     {
         lock (pendingRanges)
         {
-            return pendingCounts ??= QueryAsync<IReadOnlyDictionary<string, int>>("list the topics", () =>
+            return pendingCounts ??= QueryAsync<IReadOnlyDictionary<string, int>>($"list the topics at {address}", () =>
             {
                 // Later callers need a new request, because the topics may change while this one runs.
                 lock (pendingRanges) pendingCounts = null;

@@ -2,10 +2,8 @@ using System.CommandLine;
 using System.Globalization;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Times;
-using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting.Brokers;
-using Analytics.Actors.Storage.Brokers;
 using Analytics.Actors.Tool.Cli.Administration;
 using Analytics.Actors.Tool.Cli.Topics;
 using Analytics.Actors.Tool.Terminal;
@@ -66,7 +64,8 @@ internal static class SwitchBrokersCommand
         if (options.ResumeAtMs > DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()) throw new BadArgumentsException("--resume-at must not be in the future.");
         await using var store = node.Store.Connect();
         var stored = await store.ReadSourcesAsync(stop).ConfigureAwait(false);
-        var plan = await PlanAsync(stored, node, options, error, stop).ConfigureAwait(false);
+        using var planner = new SwitchPlanner(stored, node.ToKafkaClientOptions(), options, error.WriteLine, TimeProvider.System);
+        var plan = await planner.PlanAsync(stop).ConfigureAwait(false);
         foreach (var line in Describe(plan, node.Kafka.BootstrapServers)) await output.WriteLineAsync(line).ConfigureAwait(false);
 
         if (plan.Change is { } change && !isDryRun)
@@ -80,19 +79,6 @@ internal static class SwitchBrokersCommand
             : "The store now belongs to these brokers. Configure them on every node, and start the nodes.";
         await output.WriteLineAsync(conclusion).ConfigureAwait(false);
         return CommandRoot.Done;
-    }
-
-    private static async Task<SwitchPlan> PlanAsync(StoredSources stored, NodeOptions node, SwitchOptions options, TextWriter error, CancellationToken stop)
-    {
-        using var planner = new SwitchPlanner(stored, node.ToKafkaClientOptions(), options, error.WriteLine, TimeProvider.System);
-        try
-        {
-            return await planner.PlanAsync(stop).ConfigureAwait(false);
-        }
-        catch (BrokerUnavailableException failed)
-        {
-            throw new BrokerUnavailableException($"Kafka at {node.Kafka.BootstrapServers}: {failed.Message.TrimEnd('.')}. The store is unchanged.", failed);
-        }
     }
 
     private static IEnumerable<string> Describe(SwitchPlan plan, string address)
