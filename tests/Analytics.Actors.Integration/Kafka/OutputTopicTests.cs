@@ -53,6 +53,7 @@ public sealed class OutputTopicTests(SharedKafka kafka, ITestOutputHelper output
         var node = cluster.StartNode("node-1");
         await Wait.UntilAsync(
             async () => await node.GetAsync("health") is { } health
+                && health.GetProperty("status").GetString() != "starting"
                 && health.GetProperty("notes").ToString()
                     .Contains($"The replication factor of {Cluster.Evaluation}, {Cluster.Guidance} is lower", StringComparison.Ordinal),
             Limit, () => $"health names topics with one copy; {cluster.State()}");
