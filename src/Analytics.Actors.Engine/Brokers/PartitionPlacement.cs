@@ -91,7 +91,7 @@ internal sealed record PartitionPlacement(StoredSource Source, OffsetNumbering N
     }
 
     /// <summary>Returns true if a shard has yet to read this offset, and the offset does not name its former record any more.</summary>
-    public bool Displaces(long offset) => offset >= Cuts[0].Anchor.Next && (offset >= Cuts[^1].Anchor.Next || !Keeps(offset));
+    public bool Displaces(long offset) => offset >= Cuts[0].Anchor.Next && (offset >= Cuts[^1].Anchor.Next || Numbering.BrokerOffsetOf(offset) is null);
 
     /// <summary>The positions that were placed by a time. They keep that time, because nothing else could place them at the next switch.</summary>
     public IEnumerable<ShardPosition> TimedPositions =>
@@ -99,6 +99,4 @@ internal sealed record PartitionPlacement(StoredSource Source, OffsetNumbering N
         join cut in Cuts on reader.Position.Next equals cut.Anchor.Next
         where cut is { Kind: CutKind.ByTime, Anchor.SinceMs: not null }
         select reader with { Position = reader.Position with { LastTimestampMs = Math.Max(0, cut.Anchor.TimeMs!.Value), LastChecksum = 0 } };
-
-    private bool Keeps(long offset) => Numbering.BrokerOffsetOf(offset) is not null && !Numbering.IsRenamed(offset);
 }

@@ -51,8 +51,13 @@ internal sealed record OffsetNumbering(long Shift)
     /// <summary>Returns the number of broker offsets between two stored offsets, or 0 if the second is not higher.</summary>
     public long CountBetween(long from, long to) => Math.Max(0, BrokerPosition(to) - BrokerPosition(from));
 
-    /// <summary>Returns the broker offset of a record, or null if the stored offset lies in a gap of the numbering.</summary>
-    public long? BrokerOffsetOf(long stored) => BrokerPosition(stored) is var broker && StoredPosition(broker) == stored ? broker : null;
+    /// <summary>Returns the broker offset of a record, or null if the stored offset lies in a gap or may have belonged to another record.</summary>
+    public long? BrokerOffsetOf(long stored)
+    {
+        var broker = BrokerPosition(stored);
+        var isInGap = StoredPosition(broker) != stored;
+        return isInGap || IsRenamed(stored) ? null : broker;
+    }
 
     /// <summary>Translates the range of a log. The result starts after the last record that retention has removed.</summary>
     public LogRange StoredRange(LogRange log)
