@@ -312,6 +312,7 @@ internal sealed class PositionLookup : IDisposable
         }
 
         var facts = Read(all);
+        // The other callers must not get their results before the brokers are checked.
         RequireOwnBrokers();
         foreach (var other in others) other.Result = Of(other);
         return Of(own);
