@@ -24,7 +24,7 @@ internal sealed class ClientLogger(string client, ClientLog? log, TimeProvider? 
     private const string FailedInThread = "FAIL: [thrd:";
     private readonly TimeProvider time = time ?? TimeProvider.System;
     private readonly Dictionary<string, long> lastWritten = [];
-    private Action<string, string>? inspectors;
+    private Action<string>? inspectors;
     private bool hidesDebug;
 
     public string Client => client;
@@ -34,10 +34,10 @@ internal sealed class ClientLogger(string client, ClientLog? log, TimeProvider? 
     public void Error(string message) => Write(ClientLogLevel.Error, message);
 
     /// <summary>
-    /// Passes the facility and the text of librdkafka's messages to an inspector, including its debug log of metadata. Debug messages are logged only if
+    /// Passes the text of librdkafka's messages to an inspector, including its debug log of metadata. Debug messages are logged only if
     /// the configuration had already enabled them. Call this before the client is created.
     /// </summary>
-    public void Inspect(Dictionary<string, string> configuration, Action<string, string> inspector)
+    public void Inspect(Dictionary<string, string> configuration, Action<string> inspector)
     {
         if (inspectors is null)
         {
@@ -60,7 +60,7 @@ internal sealed class ClientLogger(string client, ClientLog? log, TimeProvider? 
             <= 6 => ClientLogLevel.Information,
             _ => ClientLogLevel.Debug,
         };
-        inspectors?.Invoke(facility, message);
+        inspectors?.Invoke(message);
         var isHidden = level == ClientLogLevel.Debug && hidesDebug;
         if (!isHidden) Write(level, $"{facility}: {message}");
     }

@@ -20,7 +20,7 @@ internal sealed class RecreationWatch
     private readonly ConcurrentQueue<string> recreated = new();
 
     /// <param name="configuration">The consumer's configuration, in which this constructor enables the metadata debug log.</param>
-    public RecreationWatch(Dictionary<string, string> configuration, ClientLogger logger) => logger.Inspect(configuration, (_, message) => Inspect(message));
+    public RecreationWatch(Dictionary<string, string> configuration, ClientLogger logger) => logger.Inspect(configuration, Inspect);
 
     /// <summary>Returns the next topic that was re-created since it was first read. Each re-creation is reported once.</summary>
     public bool TryTake([System.Diagnostics.CodeAnalysis.NotNullWhen(true)] out string? topic) => recreated.TryDequeue(out topic);

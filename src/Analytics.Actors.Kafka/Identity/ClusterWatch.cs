@@ -62,7 +62,7 @@ internal sealed class ClusterWatch
         return expected.RefusalOf(client) ?? (isUnsettled ? "A broker has just reported the id of another Kafka cluster." : null);
     }
 
-    private void Inspect(string facility, string message)
+    private void Inspect(string message)
     {
         var hasOtherId = message.Contains(ChangedId, StringComparison.Ordinal);
         var isReconnect = message.Contains(LostConnection, StringComparison.Ordinal) || message.Contains(NewConnection, StringComparison.Ordinal);
