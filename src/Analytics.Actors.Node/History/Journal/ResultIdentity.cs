@@ -50,13 +50,18 @@ internal static partial class ResultIdentity
     }
 
     // After a switch of brokers, a record of the same partition and time has another offset. Only its result shows that it is the same record.
-    private static StationResult? OnOtherBrokers(StationResult result, string prefix, IReadOnlyList<StationResult> related) => related.FirstOrDefault(stored =>
+    private static StationResult? OnOtherBrokers(StationResult result, string prefix, IReadOnlyList<StationResult> related)
     {
-        var isOfPartition = stored.BatchId?.StartsWith(prefix, StringComparison.Ordinal) == true;
-        var hasOtherShift = isOfPartition && OffsetNumbering.ShiftIn(stored.BatchId!) != OffsetNumbering.ShiftIn(result.BatchId!);
-        var isTaken = related.Any(other => other.Id == stored.Id && OffsetNumbering.ShiftIn(other.BatchId ?? "") == OffsetNumbering.ShiftIn(result.BatchId!));
-        return hasOtherShift && !isTaken && (result.IsRecomputed || result.Json.Span.SequenceEqual(stored.Json.Span));
-    });
+        var shift = OffsetNumbering.ShiftIn(result.BatchId!);
+        return related.FirstOrDefault(stored => IsOfOtherBrokers(stored) && HasSameContent(stored) && !IsTaken(stored));
+
+        bool IsOfOtherBrokers(StationResult stored) =>
+            stored.BatchId is { } batch && batch.StartsWith(prefix, StringComparison.Ordinal) && OffsetNumbering.ShiftIn(batch) != shift;
+
+        bool HasSameContent(StationResult stored) => result.IsRecomputed || result.Json.Span.SequenceEqual(stored.Json.Span);
+
+        bool IsTaken(StationResult stored) => related.Any(other => other.Id == stored.Id && OffsetNumbering.ShiftIn(other.BatchId ?? "") == shift);
+    }
 
     private static string SingleResultId(StationResult result, IReadOnlyList<StationResult> related) => result.IsRecomputed
         ? RecomputedId("", result.ResultId ?? "1")
