@@ -33,6 +33,9 @@ internal sealed class MirrorSearch(StoredSource source, LogRange log, long limit
 
     public long ReadCount { get; private set; }
 
+    /// <summary>The number of offsets after the last record that the search has needed. A repeat among them stays unnoticed.</summary>
+    public long UnreadCount { get; private set; }
+
     /// <summary>True if the limit has ended the search before the last position.</summary>
     public bool IsCutShort => ReadCount >= limit && countAtLastKnown is null;
 
@@ -62,7 +65,9 @@ internal sealed class MirrorSearch(StoredSource source, LogRange log, long limit
         var countedForward = source.Anchors[^1].Next - lastKnown.Next;
         var hasMargin = Records.All.Count - countAtLastKnown >= countedForward + MarginRecords && record.TimeMs > lastKnown.TimeMs + MarginMs;
         var hasEnough = hasMargin && !Records.IsRepeating;
-        return !hasEnough && ReadCount < limit;
+        var needsMore = !hasEnough && ReadCount < limit;
+        if (!needsMore) UnreadCount = log.High - record.Offset - 1;
+        return needsMore;
     }
 
     private static bool IsKnown(Anchor anchor) => anchor.Last is not null || anchor.SinceMs is not null;

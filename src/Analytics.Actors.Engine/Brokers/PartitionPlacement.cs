@@ -32,6 +32,9 @@ internal sealed record PartitionPlacement(StoredSource Source, OffsetNumbering N
     /// <summary>The number of repeated records that the search has seen. No shard reads them.</summary>
     public required long RepeatCount { get; init; }
 
+    /// <inheritdoc cref="MirrorSearch.UnreadCount"/>
+    public required long UnreadCount { get; init; }
+
     /// <inheritdoc cref="SpanBuilder.UnidentifiedCount"/>
     public required int UnidentifiedCount { get; init; }
 
@@ -74,6 +77,7 @@ internal sealed record PartitionPlacement(StoredSource Source, OffsetNumbering N
         {
             Backlog = search.Log.High - numbering.BrokerPosition(cuts[0].Anchor.Next),
             RepeatCount = search.Records.RepeatCount,
+            UnreadCount = search.UnreadCount,
             UnidentifiedCount = spans.UnidentifiedCount,
             StartsLate = isAtLogStart && (cuts.Any(cut => cut is { Kind: CutKind.RecordMissing, Index: 0 }) || search.Log.Low > 0),
         };

@@ -98,6 +98,8 @@ internal static class SwitchBrokersCommand
         yield return Tables.Render(["topic", ">exact", ">approximate", ">to catch up", ">deleted"], topics).TrimEnd();
         yield return "";
         if (plan.RepeatCount > 0) yield return $"The brokers have {Count(plan.RepeatCount)} repeated records near the positions. The nodes skip them.";
+        if (plan.UnreadCount > 0)
+            yield return $"The search has not read the last {Count(plan.UnreadCount)} offsets. Records that the mirror has repeated there count twice.";
         foreach (var warning in plan.Warnings) yield return $"Warning: {warning}";
     }
 

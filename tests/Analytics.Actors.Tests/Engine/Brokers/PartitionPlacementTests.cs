@@ -47,6 +47,17 @@ public sealed class PartitionPlacementTests
         Read(mirror, placement, 100).ShouldAllBe(record => record.Offset >= Shift && record.BatchId == null);
     }
 
+    [Theory]
+    [InlineData(5_000, 499)]
+    [InlineData(100, 1_400)]
+    public void The_offsets_that_were_not_searched_for_repeats_are_counted(long limit, long unread)
+    {
+        var mirror = string.Join(' ', Enumerable.Range(1, 1_500).Select(second => $"a@{second}"));
+
+        Place(mirror, Source(At(100, "a@1")), limit).UnreadCount.ShouldBe(unread);
+        Place(mirror, Source(At(100, "a@900")), limit: 5_000).UnreadCount.ShouldBe(0);
+    }
+
     [Fact]
     public void Records_between_the_positions_keep_their_offsets_if_the_source_had_no_gaps()
     {
