@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Analytics.Actors.Kafka.Identity;
 using Confluent.Kafka;
 using CorePartition = Analytics.Actors.Core.TopicPartition;
 
@@ -21,6 +22,7 @@ internal sealed class GroupConsumer : IAsyncDisposable
     private readonly HashSet<string> topics = [];
     private readonly IConsumer<byte[]?, byte[]?> consumer;
     private readonly ClientLogger logger;
+    private readonly ClusterWatch? cluster;
     private readonly string group;
     private readonly Func<string> topic;
     private readonly Task running;
@@ -32,15 +34,17 @@ internal sealed class GroupConsumer : IAsyncDisposable
         this.group = group;
         this.topic = topic;
         logger = new ClientLogger(Role, log);
+        var configuration = options.ForGroupMember(Role, group);
+        cluster = ClusterWatch.For(options.Cluster, configuration, logger);
         // With a handler, the client changes its assignment during a poll, and not in the background.
         consumer = ClientConversions.NewConsumer(
-            options.ForGroupMember(Role, group), options.Tokens, logger,
+            configuration, options.Tokens, logger,
             assigned: added => logger.Information($"The reader of group {group} has received {added} more partitions."));
         running = Task.Factory.StartNew(Run, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
     }
 
     /// <summary>Marks the previous record as done, even if the token is canceled, and waits for the next record.</summary>
-    /// <exception cref="InvalidOperationException">The brokers refuse the member, or it cannot read a record.</exception>
+    /// <exception cref="InvalidOperationException">The brokers refuse the member or are not those of the store, or it cannot read a record.</exception>
     public Task<GroupRecord> NextAsync(CancellationToken cancellation)
     {
         var request = new Request(new TaskCompletionSource<GroupRecord>(TaskCreationOptions.RunContinuationsAsynchronously), cancellation);
@@ -68,8 +72,10 @@ internal sealed class GroupConsumer : IAsyncDisposable
             try
             {
                 MarkDone();
-                delivered = Poll(cancellation);
-                next.SetResult(GroupRecord.Of(delivered));
+                var record = Poll(cancellation);
+                RequireOwnBrokers(cancellation);
+                delivered = record;
+                next.SetResult(GroupRecord.Of(record));
             }
             catch (OperationCanceledException)
             {
@@ -112,6 +118,19 @@ internal sealed class GroupConsumer : IAsyncDisposable
             {
                 logger.Warning($"The reader of group {group} continues after an error: {failed.Error.Reason}");
             }
+        }
+    }
+
+    // A check that fails without naming another cluster is repeated, because the metadata may only be late.
+    private void RequireOwnBrokers(CancellationToken cancellation)
+    {
+        var client = KafkaNative.ClientOf(consumer.Handle).DangerousGetHandle();
+        while (cluster?.Verify(client) is { } doubt)
+        {
+            if (cluster.KnownRefusal(client) is { } refusal) throw new InvalidOperationException($"Cannot read {topic()} in group {group}: {refusal}");
+            logger.Warning($"The reader of group {group} waits. {doubt}");
+            cancellation.WaitHandle.WaitOne(PollTimeout);
+            cancellation.ThrowIfCancellationRequested();
         }
     }
 

@@ -1,5 +1,7 @@
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Kafka;
+using Analytics.Actors.Kafka.Groups;
+using Analytics.Actors.Kafka.Identity;
 using Analytics.Actors.Tests;
 
 namespace Analytics.Actors.Integration.Sites;
@@ -100,6 +102,26 @@ public sealed class BrokerGuardTests(TwoKafkas kafka) : IDisposable
     [InlineData(false)]
     [InlineData(true)]
     public Task A_running_node_ignores_the_brokers_to_which_its_address_has_moved(bool isExactlyOnce) => MoveAddressAsync(kafka, isExactlyOnce);
+
+    [RealKafkaFact]
+    public async Task A_reader_of_uploads_fails_instead_of_delivering_those_of_other_brokers()
+    {
+        kafka.MoveAliasTo(kafka.A);
+        await job.CreateTopicsAsync(kafka.A, kafka.B);
+        job.Send(kafka.A, 1, 1);
+        job.Send(kafka.B, 900, 909);
+        var options = new KafkaClientOptions { BootstrapServers = kafka.Alias };
+        using var lookup = new PositionLookup(options, "test", timeout: Waiting.Timeout);
+        var cluster = new ExpectedCluster { Id = await lookup.ClusterIdAsync() };
+        await using var reader = new GroupConsumer(options with { Cluster = cluster }, job.Group, () => job.Topic, log: null);
+        using var timeout = new CancellationTokenSource(Waiting.Timeout);
+        for (var gateway = 0; gateway < job.Gateways; gateway++) await reader.NextAsync(timeout.Token);
+
+        kafka.MoveAliasTo(kafka.B);
+
+        var refused = await Should.ThrowAsync<InvalidOperationException>(() => reader.NextAsync(timeout.Token));
+        refused.Message.ShouldContain("Kafka cluster");
+    }
 
     [OldKafkaFact]
     public async Task Brokers_without_topic_ids_are_guarded_and_can_be_switched()
