@@ -21,6 +21,7 @@ internal sealed class GroupConsumer : IAsyncDisposable
     private readonly BlockingCollection<Request> requests = [];
     private readonly HashSet<string> topics = [];
     private readonly IConsumer<byte[]?, byte[]?> consumer;
+    private readonly IntPtr nativeClient;
     private readonly ClientLogger logger;
     private readonly ClusterWatch? cluster;
     private readonly string group;
@@ -40,10 +41,12 @@ internal sealed class GroupConsumer : IAsyncDisposable
         consumer = ClientConversions.NewConsumer(
             configuration, options.Tokens, logger,
             assigned: added => logger.Information($"The reader of group {group} has received {added} more partitions."));
+        nativeClient = KafkaNative.ClientOf(consumer.Handle).DangerousGetHandle();
         running = Task.Factory.StartNew(Run, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
     }
 
     /// <summary>Marks the previous record as done, even if the token is canceled, and waits for the next record.</summary>
+    /// <remarks>Dispose the member after any exception, because the request may have taken a record without delivering it.</remarks>
     /// <exception cref="InvalidOperationException">The brokers refuse the member or are not those of the store, or it cannot read a record.</exception>
     public Task<GroupRecord> NextAsync(CancellationToken cancellation)
     {
@@ -73,7 +76,7 @@ internal sealed class GroupConsumer : IAsyncDisposable
             {
                 MarkDone();
                 var record = Poll(cancellation);
-                RequireOwnBrokers(cancellation);
+                VerifyBrokers(cancellation);
                 delivered = record;
                 next.SetResult(GroupRecord.Of(record));
             }
@@ -109,6 +112,7 @@ internal sealed class GroupConsumer : IAsyncDisposable
         while (true)
         {
             cancellation.ThrowIfCancellationRequested();
+            ThrowIfOnOtherBrokers();
             if (topics.Add(topic())) consumer.Subscribe(topics);
             try
             {
@@ -122,16 +126,21 @@ internal sealed class GroupConsumer : IAsyncDisposable
     }
 
     // A check that fails without naming another cluster is repeated, because the metadata may only be late.
-    private void RequireOwnBrokers(CancellationToken cancellation)
+    private void VerifyBrokers(CancellationToken cancellation)
     {
-        var client = KafkaNative.ClientOf(consumer.Handle).DangerousGetHandle();
-        while (cluster?.Verify(client) is { } doubt)
+        while (cluster?.Verify(nativeClient) is { } doubt)
         {
-            if (cluster.KnownRefusal(client) is { } refusal) throw new InvalidOperationException($"Cannot read {topic()} in group {group}: {refusal}");
+            ThrowIfOnOtherBrokers();
             logger.Warning($"The reader of group {group} waits. {doubt}");
             cancellation.WaitHandle.WaitOne(PollTimeout);
             cancellation.ThrowIfCancellationRequested();
         }
+    }
+
+    private void ThrowIfOnOtherBrokers()
+    {
+        if (cluster?.KnownRefusal(nativeClient) is { } refusal)
+            throw new InvalidOperationException($"Cannot read {topic()} in group {group}: {refusal} Restore the brokers' address, and restart the node.");
     }
 
     private InvalidOperationException Describe(KafkaException refused)

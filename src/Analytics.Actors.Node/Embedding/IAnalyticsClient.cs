@@ -34,7 +34,9 @@ public interface IAnalyticsClient
     /// <param name="group">The Kafka consumer group. A new group starts at the earliest upload, and the readers of a group share the partitions.</param>
     /// <exception cref="ArgumentException">The pipeline lacks the module, or the node uses the group.</exception>
     /// <exception cref="UploadFormatException">An upload does not fit <typeparamref name="T"/>. The group stays at that upload.</exception>
-    /// <exception cref="InvalidOperationException"><typeparamref name="T"/> is not supported, or Kafka refuses the reader or is another cluster.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// <typeparamref name="T"/> is not supported, Kafka refuses the reader, or the brokers belong to another Kafka cluster.
+    /// </exception>
     IAsyncEnumerable<Upload<T>> ReadUploadsAsync<T>(string module, string group, CancellationToken cancellation = default);
 
     /// <summary>Reads the payloads of a module's batch handler, with the rules and the exceptions of <see cref="ReadUploadsAsync"/>.</summary>

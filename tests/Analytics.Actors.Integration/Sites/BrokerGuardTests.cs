@@ -103,13 +103,15 @@ public sealed class BrokerGuardTests(TwoKafkas kafka) : IDisposable
     [InlineData(true)]
     public Task A_running_node_ignores_the_brokers_to_which_its_address_has_moved(bool isExactlyOnce) => MoveAddressAsync(kafka, isExactlyOnce);
 
-    [RealKafkaFact]
-    public async Task A_reader_of_uploads_fails_instead_of_delivering_those_of_other_brokers()
+    [RealKafkaTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_reader_of_uploads_fails_on_other_brokers(bool hasOtherRecords)
     {
         kafka.MoveAliasTo(kafka.A);
         await job.CreateTopicsAsync(kafka.A, kafka.B);
         job.Send(kafka.A, 1, 1);
-        job.Send(kafka.B, 900, 909);
+        if (hasOtherRecords) job.Send(kafka.B, 900, 909);
         var options = new KafkaClientOptions { BootstrapServers = kafka.Alias };
         using var lookup = new PositionLookup(options, "test", timeout: Waiting.Timeout);
         var cluster = new ExpectedCluster { Id = await lookup.ClusterIdAsync() };
