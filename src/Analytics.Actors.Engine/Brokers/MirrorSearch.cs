@@ -33,7 +33,7 @@ internal sealed class MirrorSearch(StoredSource source, LogRange log, long limit
 
     public long ReadCount { get; private set; }
 
-    /// <summary>The number of offsets after the last record that the search has needed. A repeat among them stays unnoticed.</summary>
+    /// <summary>The number of offsets after the last record that the search has read. A repeat among them stays unnoticed.</summary>
     public long UnreadCount { get; private set; }
 
     /// <summary>True if the limit has ended the search before the last position.</summary>

@@ -107,8 +107,8 @@ public sealed class SwitchBrokersTests(TwoKafkas kafka)
         await RefusesAsync("--search-limit 5", $"{job.Topic}[0]", $"{job.Topic}[1]", "--resume-at");
 
         (await job.RunAsync($"store switch-brokers --dry-run --config {config} --search-limit 5 --resume-at 1min")).ShouldContain("resumes by time");
-        (await job.RunAsync($"store switch-brokers --dry-run --config {config} --search-limit 13")).ShouldContain("has not read the last 2 offsets");
-        (await job.RunAsync($"store switch-brokers --dry-run --config {config}")).ShouldNotContain("has not read");
+        (await job.RunAsync($"store switch-brokers --dry-run --config {config} --search-limit 13")).ShouldContain("in all partitions: 2.");
+        (await job.RunAsync($"store switch-brokers --dry-run --config {config}")).ShouldNotContain("after the searched ranges");
         (await job.TryAsync($"store switch-brokers --config {config} --search-limit 5 --resume-at 2999-01-01")).Text.ShouldContain("in the future");
         (await job.RunAsync($"store show --config {config}")).ShouldBe(before);
         admin.Topics().Keys.ShouldNotContain(job.Output);

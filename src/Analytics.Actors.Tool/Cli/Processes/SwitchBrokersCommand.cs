@@ -99,7 +99,7 @@ internal static class SwitchBrokersCommand
         yield return "";
         if (plan.RepeatCount > 0) yield return $"The brokers have {Count(plan.RepeatCount)} repeated records near the positions. The nodes skip them.";
         if (plan.UnreadCount > 0)
-            yield return $"The search has not read the last {Count(plan.UnreadCount)} offsets. Records that the mirror has repeated there count twice.";
+            yield return $"Offsets after the searched ranges, in all partitions: {Count(plan.UnreadCount)}. Any repeats of the mirror there count twice.";
         foreach (var warning in plan.Warnings) yield return $"Warning: {warning}";
     }
 
