@@ -61,9 +61,7 @@ internal sealed class SpanBuilder(StoredSource source, IReadOnlyList<MirrorRecor
     {
         if (open.Count == 0 || from.Index == to.Index) yield break;
         var indexesByTime = Enumerable.Range(from.Index, to.Index - from.Index).GroupBy(TimeOf).ToDictionary(same => same.Key, same => same.ToList());
-        // Next to an uncertain position, the mirror may lack a record of the same time.
-        if (!from.IsExact) indexesByTime.Remove(TimeOf(from.Index));
-        if (!to.IsExact) indexesByTime.Remove(TimeOf(to.Index - 1));
+        foreach (var timeMs in DoubtfulTimes(from, to)) indexesByTime.Remove(timeMs);
 
         var earliest = new int?[open.Count];
         for (int at = 0, lowest = from.Index; at < open.Count; at++)
@@ -92,6 +90,21 @@ internal sealed class SpanBuilder(StoredSource source, IReadOnlyList<MirrorRecor
             var last = CountBelow(indexes, Math.Min(highest, from.Index + (record.Offset - from.Anchor.Next)) + 1) - 1;
             return first <= last ? (indexes[first], indexes[last]) : null;
         }
+    }
+
+    // Next to an uncertain position, the mirror may lack a record that has the time of another one. Only ordered timestamps limit those times.
+    private IEnumerable<long> DoubtfulTimes(Cut from, Cut to)
+    {
+        if (from.IsExact && to.IsExact) return [];
+        var times = Enumerable.Range(from.Index, to.Index - from.Index).Select(TimeOf).ToList();
+        var isOrdered = times.Zip(times.Skip(1)).All(pair => pair.First <= pair.Second);
+        if (!isOrdered) return times;
+
+        // Producers may have added records of the position's own time after the missing ones.
+        var lastOlderMs = times.LastOrDefault(timeMs => timeMs < to.Anchor.TimeMs, times[0]);
+        var atStart = from.IsExact ? [] : times.Take(1);
+        var atEnd = to.IsExact ? [] : times.Where(timeMs => timeMs >= lastOlderMs);
+        return atStart.Concat(atEnd);
     }
 
     private long TimeOf(int index) => records[index].TimeMs;

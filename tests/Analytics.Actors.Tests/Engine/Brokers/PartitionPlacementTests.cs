@@ -94,6 +94,27 @@ public sealed class PartitionPlacementTests
         placement.UnidentifiedCount.ShouldBe(1);
     }
 
+    // The open record has the time 5, and the positions follow the records "a@1" and "z@9".
+    [Theory]
+    [InlineData("a@1 b@3 c@5 d@7", "c")]
+    [InlineData("b@3 c@5 d@7 z@9", "c")]
+    [InlineData("a@1 b@7 c@5 d@6 z@9", "c")]
+    // The mirror lags or starts late, directly beside the match.
+    [InlineData("a@1 b@3 c@5", null)]
+    [InlineData("c@5 d@7 z@9", null)]
+    // A producer has continued on the mirror, with the time of the position.
+    [InlineData("a@1 b@3 c@5 n@9", null)]
+    // With unordered timestamps, the missing records can have any time.
+    [InlineData("a@1 c@5 b@3 d@7", null)]
+    [InlineData("b@3 d@7 c@5 z@9", null)]
+    public void An_open_batch_keeps_its_id_only_if_the_mirror_cannot_lack_a_record_of_its_time(string mirror, string? identified)
+    {
+        var placement = Place(mirror, Source(At(11, "a@1"), At(30, "z@9")) with { OpenRecords = [new OpenRecord(20, StartMs + 5_000)] });
+
+        Read(mirror, placement, 11).Where(record => record is { Offset: 20, BatchId: null }).Select(ValueOf).SingleOrDefault().ShouldBe(identified);
+        placement.UnidentifiedCount.ShouldBe(identified is null ? 1 : 0);
+    }
+
     [Theory]
     [InlineData(0, null, "a b c d", true)]
     [InlineData(50, 3L, "c d", false)]
