@@ -11,12 +11,12 @@ packages_of() { # packages_of PART: prints the Debian packages that a tier or su
       ;;
     faults) echo "${kafka[@]}" iproute2 postgresql ;;
     tools) echo "${component[@]}" python3-pandas ;;
-    performance) echo "${component[@]}" ;;
+    performance) echo "${component[@]}" "${kafka[@]}" ;;
     timing) echo "${kafka[@]}" postgresql ;;
     scenarios | properties) echo "${component[@]}" "${kafka[@]}" ;;
     benchmarks) echo "${kafka[@]}" postgresql python3-numpy ;;
     # The tests of the manual use Debian's interpreter, whichever Python is first on the PATH.
-    manual) echo python3-sklearn python3-venv ;;
+    manual) echo "${kafka[@]}" postgresql python3-sklearn python3-venv ;;
     packaging)
       echo python3-venv
       [ "$(id -u)" -ne 0 ] || echo "${service_packages[@]}"

@@ -135,6 +135,7 @@ install_wheel() (
 )
 run_manual() {
   has_packages python3-sklearn python3-venv || return 0
+  install_kafka --current
   build && publish && step venv "installation of the wheel" install_wheel || return
   export ANALYTICS_TEST_VENV=$work/venv
   integration_tests Suite=manual
@@ -179,6 +180,7 @@ print_figures() {
   sort "$ANALYTICS_TEST_FIGURES"
 }
 run_performance() {
+  install_kafka --current
   build || return
   side_by_side publish_release publish
   passed publish && passed published-release && precompile_workshop || return
