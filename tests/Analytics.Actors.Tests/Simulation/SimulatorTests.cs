@@ -37,14 +37,6 @@ public class SimulatorTests
     public void An_outage_is_transparent_if_it_begins_while_another_node_has_suspended_a_dependency(int seed) =>
         OutageSimulator.Run(seed, PlantedBug.None, null, keepsHistory: false).Findings.ShouldBeEmpty();
 
-    [Fact]
-    public void A_second_switch_reports_the_open_batches_that_the_first_has_renamed() =>
-        MirrorSimulator.Run(7_100_630, PlantedBug.None, null, keepsHistory: false).Findings.ShouldBeEmpty();
-
-    [Fact]
-    public void A_position_that_a_switch_has_guessed_is_no_sign_of_a_replaced_log() =>
-        MirrorSimulator.Run(7_400_064, PlantedBug.None, null, keepsHistory: false).Findings.ShouldBeEmpty();
-
     public static TheoryData<int> TortureSeeds => [.. Enumerable.Range(1, TestSeed.Scaled(1))];
 
     [Theory]

@@ -213,6 +213,13 @@ public sealed class PartitionPlacementTests
         ((long[])[10, 11, 12, 13, 14, 15]).Where(placement.Displaces).ShouldBe(displaced);
     }
 
+    // The opener compares the record at this offset with the digest of a position, and takes a difference for a replaced log.
+    [Theory]
+    [InlineData(14, 1L)]
+    [InlineData(15, null)]
+    public void A_stored_offset_names_a_record_of_the_brokers_only_if_it_is_certain(long last, long? brokerOffset) =>
+        Place("a b c d e", Source(At(11, "a"), At(last, "d"))).Numbering.BrokerOffsetOf(11).ShouldBe(brokerOffset);
+
     [Fact]
     public void Retention_of_the_mirror_counts_as_a_gap_only_for_records_that_a_shard_has_yet_to_read()
     {
