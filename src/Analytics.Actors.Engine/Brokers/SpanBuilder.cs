@@ -21,6 +21,8 @@ internal sealed class SpanBuilder(StoredSource source, IReadOnlyList<MirrorRecor
     {
         var open = source.OpenRecords.Where(record => record.Offset >= from.Anchor.Next && record.Offset < to.Anchor.Next).ToList();
         unidentified.UnionWith(open.Select(record => record.Offset));
+        // The offset of a batch that an earlier switch has not identified says nothing about the place of its record.
+        open.RemoveAll(record => source.Numbering.BrokerOffsetOf(record.Offset) is null);
         var start = new Place(from.Index, from.Anchor.Next, from.IsExact);
         foreach (var place in Identify(open, from, to))
         {

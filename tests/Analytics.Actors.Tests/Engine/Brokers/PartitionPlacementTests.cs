@@ -94,6 +94,20 @@ public sealed class PartitionPlacementTests
         placement.UnidentifiedCount.ShouldBe(1);
     }
 
+    [Fact]
+    public void An_open_batch_that_an_earlier_switch_has_not_identified_takes_no_record_of_a_later_one()
+    {
+        const string Mirror = "a b@5 c@5 d@9";
+        var first = Place(Mirror, Source(At(11, "a"), At(30, "b@5")));
+        OpenRecord[] open = [new(20, StartMs + 5_000), new(Shift + 3, StartMs + 9_000)];
+        var source = Source(At(12, "b@5"), At(Shift + 4, "d@9")) with { Numbering = first.Numbering, OpenRecords = open };
+
+        var second = PartitionPlacement.Of(Search(Mirror, source, limit: 100), 2 * Shift);
+
+        Read(Mirror, second, 12).Where(record => record.BatchId is null).Select(record => (ValueOf(record), record.Offset)).ShouldBe([("d", Shift + 3)]);
+        second.UnidentifiedCount.ShouldBe(1);
+    }
+
     // The open record has the time 5, and the positions follow the records "a@1" and "z@9".
     [Theory]
     [InlineData("a@1 b@3 c@5 d@7", "c")]
