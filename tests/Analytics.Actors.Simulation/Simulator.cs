@@ -129,13 +129,7 @@ internal static class Simulator
     // The cluster must stay idle for a while, because duplicates in flight can wake it. Then every node stops gracefully.
     internal static bool RunUntilIdle(World world, Cluster cluster)
     {
-        var limit = world.NowMs + HealingLimitMs;
-        for (var idleMs = 0; idleMs < 8_000; idleMs = cluster.PendingWork.Any() ? 0 : idleMs + 500)
-        {
-            if (world.NowMs >= limit) return Fail(cluster);
-            world.Run(world.NowMs + 500);
-        }
-
+        if (!AwaitIdle(world, cluster, HealingLimitMs)) return false;
         cluster.Stop();
         for (var waitedMs = 0; !cluster.IsStopped; waitedMs += 500)
         {
@@ -147,6 +141,19 @@ internal static class Simulator
         for (var waitedMs = 0; waitedMs < 5_000 && cluster.Checkers.Buffers.Holders.Any(); waitedMs += 500) world.Run(world.NowMs + 500);
         cluster.Checkers.Buffers.Verify(cluster.Checkers.Report);
         cluster.Checkers.Fetches.VerifySharing();
+        return true;
+    }
+
+    /// <summary>Waits for several seconds without pending work, because a message on its way is not pending anywhere.</summary>
+    internal static bool AwaitIdle(World world, Cluster cluster, long limitMs)
+    {
+        var limit = world.NowMs + limitMs;
+        for (var idleMs = 0; idleMs < 8_000; idleMs = cluster.PendingWork.Any() ? 0 : idleMs + 500)
+        {
+            if (world.NowMs >= limit) return Fail(cluster);
+            world.Run(world.NowMs + 500);
+        }
+
         return true;
     }
 

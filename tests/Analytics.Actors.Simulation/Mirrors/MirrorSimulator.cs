@@ -32,11 +32,7 @@ internal static class MirrorSimulator
             world.Run(World.StartMs + Simulator.FaultPhaseMs);
             cluster.Heal();
             // The last records must follow all others. A batch whose record a mirror has lost waits ten minutes for its manifest.
-            for (var limitMs = world.NowMs + 900_000; cluster.PendingWork.Any(); world.Run(world.NowMs + 2_000))
-            {
-                if (world.NowMs >= limitMs) return Simulator.Fail(cluster);
-            }
-
+            if (!Simulator.AwaitIdle(world, cluster, limitMs: 900_000)) return false;
             workload.Finish();
             if (!Simulator.RunUntilIdle(world, cluster)) return false;
             cluster.Checkers.VerifyDelivery();
