@@ -15,6 +15,9 @@ internal sealed class Failovers
 {
     private const int RestoredAfterMs = 400;
 
+    // Restarts multiply the length of a mirror, and a simulated consumer reads only a few hundred records per second.
+    private const int RestartsUntilOffset = 1_000;
+
     private readonly Cluster cluster;
     private readonly MirrorWorkload workload;
     private bool needsSwitch, hasMirror;
@@ -93,7 +96,8 @@ internal sealed class Failovers
         var (repeats, hasMarkers) = (World.Chance(0.5), World.Chance(0.2));
         for (var next = 0; next < mirrored.Count; next++)
         {
-            var restarts = repeats && World.Chance(0.1);
+            var mayRestart = repeats && cluster.Log.End(partition) < RestartsUntilOffset;
+            var restarts = mayRestart && World.Chance(0.1);
             next = restarts ? World.Random.Next(next + 1) : next;
             mirrored[next].AppendTo(cluster.Log, hasMarkers && World.Chance(0.3));
         }
