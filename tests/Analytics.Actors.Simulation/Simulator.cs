@@ -126,7 +126,7 @@ internal static class Simulator
 
     internal const string NotIdle = "the cluster did not become idle";
 
-    // The cluster must stay idle for a while, because duplicates in flight can wake it. Then every node stops gracefully.
+    // Once the cluster is idle, every node stops gracefully.
     internal static bool RunUntilIdle(World world, Cluster cluster)
     {
         if (!AwaitIdle(world, cluster, HealingLimitMs)) return false;
@@ -144,7 +144,7 @@ internal static class Simulator
         return true;
     }
 
-    /// <summary>Waits for several seconds without pending work, because a message on its way is not pending anywhere.</summary>
+    /// <summary>Waits for several seconds without pending work, because messages in flight can wake the cluster.</summary>
     internal static bool AwaitIdle(World world, Cluster cluster, long limitMs)
     {
         var limit = world.NowMs + limitMs;

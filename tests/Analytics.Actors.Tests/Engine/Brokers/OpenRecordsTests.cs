@@ -7,7 +7,7 @@ using Google.Protobuf;
 
 namespace Analytics.Actors.Tests.Engine.Brokers;
 
-/// <summary>Tests which stored batches a switch of brokers takes for those of records.</summary>
+/// <summary>Tests how a switch of brokers finds the records of open batches.</summary>
 public sealed class OpenRecordsTests
 {
     [Theory]
@@ -15,7 +15,7 @@ public sealed class OpenRecordsTests
     // An earlier switch has renamed this batch.
     [InlineData("T:0:1000000000002.1", true)]
     [InlineData("T:S1:7", false)]
-    public async Task An_outcome_on_its_way_keeps_its_record_open(string batchId, bool isOfRecord)
+    public async Task An_outcome_in_flight_keeps_its_record_open(string batchId, bool isOfRecord)
     {
         var outcome = new BatchOutcome { BatchId = batchId, Topic = "T", Incarnation = 1, Offset = 14, RecordMs = 5_000 };
         var channel = new TopicPartition(MessageChannel.Of(MessageChannel.Batches, new TopicPartition("T", 0)), 0);

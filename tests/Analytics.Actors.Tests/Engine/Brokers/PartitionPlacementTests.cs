@@ -95,7 +95,7 @@ public sealed class PartitionPlacementTests
     }
 
     [Fact]
-    public void An_open_batch_that_an_earlier_switch_has_not_identified_takes_no_record_of_a_later_one()
+    public void A_second_switch_gives_no_record_to_a_batch_that_the_first_has_not_identified()
     {
         const string Mirror = "a b@5 c@5 d@9";
         var first = Place(Mirror, Source(At(11, "a"), At(30, "b@5")));
