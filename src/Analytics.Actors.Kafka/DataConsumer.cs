@@ -101,6 +101,7 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
     private readonly AclErrors? aclErrors;
     private readonly RecreationWatch recreation;
     private readonly ClusterWatch? cluster;
+    private readonly IntPtr nativeClient;
     private readonly Action<long>? received;
     private readonly long bytesMax;
 
@@ -136,8 +137,9 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
         // Transaction markers may follow the last record, so only the client knows that it has read to the end.
         configuration["enable.partition.eof"] = "true";
         consumer = ClientConversions.NewConsumer(configuration, options.Tokens, logger);
+        nativeClient = KafkaNative.ClientOf(consumer.Handle).DangerousGetHandle();
         loop = new ConsumerLoop(consumer, this, logger);
-        if (mode == FetchMode.Paced) gate = new FetchGate(KafkaNative.ClientOf(consumer.Handle).DangerousGetHandle(), buffer, bytesMax);
+        if (mode == FetchMode.Paced) gate = new FetchGate(nativeClient, buffer, bytesMax);
         loop.Start();
     }
 
@@ -439,7 +441,7 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
 
     private void LeaveForeignBrokers()
     {
-        if (assigned.Count == 0 || cluster?.Verify(KafkaNative.ClientOf(consumer.Handle).DangerousGetHandle()) is not { } refusal) return;
+        if (assigned.Count == 0 || cluster?.Verify(nativeClient) is not { } refusal) return;
         logger.Warning($"The fetched records are discarded. {refusal}");
         foreach (var reading in assigned.Values.ToList())
         {
