@@ -145,10 +145,10 @@ internal static class Simulator
     }
 
     /// <summary>Waits for several seconds without pending work, because messages in flight can wake the cluster.</summary>
-    internal static bool AwaitIdle(World world, Cluster cluster, long limitMs)
+    internal static bool AwaitIdle(World world, Cluster cluster, long limitMs, int quietMs = 8_000)
     {
         var limit = world.NowMs + limitMs;
-        for (var idleMs = 0; idleMs < 8_000; idleMs = cluster.PendingWork.Any() ? 0 : idleMs + 500)
+        for (var idleMs = 0; idleMs < quietMs; idleMs = cluster.PendingWork.Any() ? 0 : idleMs + 500)
         {
             if (world.NowMs >= limit) return Fail(cluster);
             world.Run(world.NowMs + 500);

@@ -28,12 +28,7 @@ internal static class WarmSimulator
             world.Run(World.StartMs + Simulator.FaultPhaseMs);
             cluster.Heal();
             // This also leaves time for the interval timers and the idle timers that must not call a module.
-            for (var (limitMs, idleMs) = (world.NowMs + Simulator.HealingLimitMs, 0); idleMs < 20_000; idleMs = cluster.PendingWork.Any() ? 0 : idleMs + 500)
-            {
-                if (world.NowMs >= limitMs) return Simulator.Fail(cluster);
-                world.Run(world.NowMs + 500);
-            }
-
+            if (!Simulator.AwaitIdle(world, cluster, Simulator.HealingLimitMs, quietMs: 20_000)) return false;
             workload.Finish(isKeyed);
             if (!Simulator.RunUntilIdle(world, cluster)) return false;
             cluster.Checkers.VerifyDelivery();
