@@ -65,7 +65,10 @@ public class ExportParityTests
         exported.Count.ShouldBeGreaterThan(Records / 2);
         exported.ShouldContain(input => input.Contains("\"stale_topics\":[\"MODULE", StringComparison.Ordinal));
         exported.ShouldContain(input => input.Contains("\"missing_topics\":[]", StringComparison.Ordinal));
-        exported.ShouldBe(ByStation(live));
+        var expected = ByStation(live);
+        // Single inputs are compared first, because the message for two long lists is cut before their difference.
+        foreach (var (input, liveInput) in exported.Zip(expected)) input.ShouldBe(liveInput);
+        exported.Count.ShouldBe(expected.Count);
     }
 
     private static async Task<(List<JsonNode> Inputs, List<string> Records)> RunNodeAsync(TestFolder folder, string modules, Random random)
@@ -87,6 +90,8 @@ public class ExportParityTests
                 async () => (await node.Host.Running!.Shards.SelectAsync(shard =>
                     shard.Calls.PendingCount == 0 && shard.PositionOf(new TopicPartition(topic, sent.Partition)) > sent.Offset)).All(isDone => isDone),
                 Limit, () => $"record {records.Count} is processed");
+            // The export would order records with equal timestamps by their topics, and not as they were sent.
+            await Wait.UntilAsync(() => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() > timestamp, Limit, () => "the clock has advanced");
         }
 
         return ([.. model.Inputs.Select(json => JsonNode.Parse(json)!)], records);
