@@ -23,12 +23,20 @@ internal readonly record struct MirrorRecord(long Offset, RecordDigest Digest, u
 /// </summary>
 internal sealed class MirrorRecords
 {
+    // Bounds the work per record, if the source has the same record very often.
+    private const int CopiesMax = 16;
+
     private readonly List<MirrorRecord> records = [];
     private readonly Dictionary<(RecordDigest, uint), int> indexes = [];
 
-    // The records that repeat earlier ones so far, and the index of the record that the next one must equal.
+    // The indexes of the first and the latest copies of a record that the source had more than once, by the index of the first.
+    private readonly Dictionary<int, List<int>> copies = [];
+
+    // The records that repeat earlier ones so far.
     private readonly List<MirrorRecord> suspects = [];
-    private int expected;
+
+    // The indexes of the records that the last suspect may repeat, in ascending order. A repetition can start at any copy of its first record.
+    private List<int> originals = [];
 
     /// <summary>The records in the order of the source.</summary>
     public IReadOnlyList<MirrorRecord> All => records;
@@ -43,19 +51,19 @@ internal sealed class MirrorRecords
 
     public void Add(MirrorRecord record)
     {
-        var continuesRepetition = IsRepeating && IdentityOf(records[expected]) == IdentityOf(record);
-        var original = continuesRepetition ? expected : OriginalOf(record);
-        var isRestart = original < expected;
+        var continued = IsRepeating ? ContinuedBy(record) : [];
+        var continuesRepetition = continued.Count > 0;
+        var isRestart = IsRepeating && OriginalOf(record) <= originals[^1];
         if (!continuesRepetition && !isRestart) KeepSuspects();
-        if (original is not { } index)
+        if (OriginalOf(record) is not { } first)
         {
             Keep(record);
             return;
         }
 
         suspects.Add(record);
-        expected = index + 1;
-        if (expected == records.Count) DropSuspects();
+        originals = continuesRepetition ? continued : CopiesOf(first);
+        if (originals[^1] == records.Count - 1) DropSuspects();
     }
 
     /// <summary>Ends the records. A mirror may have been stopped during a repetition.</summary>
@@ -66,8 +74,14 @@ internal sealed class MirrorRecords
     // Without a timestamp, equal records are too common to be taken for repeats.
     private int? OriginalOf(MirrorRecord record) => record.Digest.TimestampMs >= 0 && indexes.TryGetValue(IdentityOf(record), out var index) ? index : null;
 
+    private List<int> ContinuedBy(MirrorRecord record) =>
+        [.. originals.Select(index => index + 1).Where(next => IdentityOf(records[next]) == IdentityOf(record))];
+
+    private List<int> CopiesOf(int first) => copies.GetValueOrDefault(first) ?? [first];
+
     private void Keep(MirrorRecord record)
     {
+        if (OriginalOf(record) is { } first) copies[first] = [first, .. CopiesOf(first).Skip(1).TakeLast(CopiesMax - 2), records.Count];
         indexes.TryAdd(IdentityOf(record), records.Count);
         records.Add(record);
     }
