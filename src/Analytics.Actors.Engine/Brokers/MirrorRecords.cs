@@ -43,6 +43,9 @@ internal sealed class MirrorRecords
 
     public long RepeatCount { get; private set; }
 
+    /// <summary>The number of kept records that equal an earlier one. A repeat that was not recognized is among them.</summary>
+    public long DuplicateCount { get; private set; }
+
     /// <summary>The offset after the last repeat, or 0 if there is none.</summary>
     public long RepeatsUntil { get; private set; }
 
@@ -88,6 +91,7 @@ internal sealed class MirrorRecords
 
     private void KeepSuspects()
     {
+        DuplicateCount += suspects.Count;
         suspects.ForEach(Keep);
         suspects.Clear();
     }

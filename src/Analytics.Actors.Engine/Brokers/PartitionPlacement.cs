@@ -32,6 +32,9 @@ internal sealed record PartitionPlacement(StoredSource Source, OffsetNumbering N
     /// <summary>The number of repeated records that the search has seen. No shard reads them.</summary>
     public required long RepeatCount { get; init; }
 
+    /// <inheritdoc cref="MirrorRecords.DuplicateCount"/>
+    public required long DuplicateCount { get; init; }
+
     /// <inheritdoc cref="MirrorSearch.UnreadCount"/>
     public required long UnreadCount { get; init; }
 
@@ -77,6 +80,7 @@ internal sealed record PartitionPlacement(StoredSource Source, OffsetNumbering N
         {
             Backlog = search.Log.High - numbering.BrokerPosition(cuts[0].Anchor.Next),
             RepeatCount = search.Records.RepeatCount,
+            DuplicateCount = search.Records.DuplicateCount,
             UnreadCount = search.UnreadCount,
             UnidentifiedCount = spans.UnidentifiedCount,
             StartsLate = isAtLogStart && (cuts.Any(cut => cut is { Kind: CutKind.RecordMissing, Index: 0 }) || search.Log.Low > 0),

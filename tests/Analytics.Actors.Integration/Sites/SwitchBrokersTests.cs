@@ -89,6 +89,24 @@ public sealed class SwitchBrokersTests(TwoKafkas kafka)
     }
 
     [RealKafkaFact, Trait(Suite.Trait, Suite.Faults)]
+    public async Task A_repeat_that_starts_at_a_duplicate_of_the_source_is_skipped_and_both_are_reported()
+    {
+        using var job = new CountingJob { Gateways = 1 };
+        await RunRoundsAndStopAsync(job, 2);
+        int[] source = [1, 2, 3, 4, 3, 5];
+        int[] afterRestart = [3, 5, 6];
+        foreach (var round in source.Concat(afterRestart)) job.Send(kafka.B, round, round);
+
+        var report = await job.SwitchAsync(kafka.B);
+        job.Start("b", job.Configure(kafka.B.Bootstrap));
+
+        report.ShouldContain("have 2 repeated records");
+        report.ShouldContain("do not form a repeat: 1.");
+        await Wait.UntilAsync(async () => (await job.ResultsAsync(kafka.B)).Any(result => result.Round == 6), Waiting.Timeout, () => "round 6 has results");
+        (await job.ResultsAsync(kafka.B)).Where(result => result.Round == 6).ShouldAllBe(result => result.Count == 7);
+    }
+
+    [RealKafkaFact, Trait(Suite.Trait, Suite.Faults)]
     public async Task A_switch_that_cannot_place_a_position_names_the_partition_and_changes_nothing()
     {
         using var job = new CountingJob();

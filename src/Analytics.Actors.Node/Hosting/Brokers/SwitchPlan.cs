@@ -35,6 +35,9 @@ internal sealed record SwitchPlan(StoredSources Stored, string ClusterId, IReadO
     /// <summary>The number of records that the mirror has repeated around the positions. No shard reads them.</summary>
     public long RepeatCount { get; init; }
 
+    /// <inheritdoc cref="Engine.Brokers.MirrorRecords.DuplicateCount"/>
+    public long DuplicateCount { get; init; }
+
     /// <inheritdoc cref="Engine.Brokers.MirrorSearch.UnreadCount"/>
     public long UnreadCount { get; init; }
 

@@ -139,6 +139,7 @@ internal sealed class SwitchPlanner(StoredSources stored, KafkaClientOptions kaf
         return new SwitchPlan(stored, clusterId, partitions, change)
         {
             RepeatCount = read.Sum(placement => placement.RepeatCount),
+            DuplicateCount = read.Sum(placement => placement.DuplicateCount),
             UnreadCount = read.Sum(placement => placement.UnreadCount),
             Warnings = [.. read.SelectMany(SwitchMessages.WarningsOf), .. change.Unskipped.Select(SwitchMessages.Unskipped)],
         };

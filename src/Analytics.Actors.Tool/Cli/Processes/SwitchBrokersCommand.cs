@@ -98,6 +98,8 @@ internal static class SwitchBrokersCommand
         yield return Tables.Render(["topic", ">exact", ">approximate", ">to catch up", ">deleted"], topics).TrimEnd();
         yield return "";
         if (plan.RepeatCount > 0) yield return $"The brokers have {Count(plan.RepeatCount)} repeated records near the positions. The nodes skip them.";
+        if (plan.DuplicateCount > 0)
+            yield return $"Duplicates near the positions that do not form a repeat: {Count(plan.DuplicateCount)}. Each counts as a record of its own.";
         if (plan.UnreadCount > 0)
             yield return $"Offsets after the searched ranges, in all partitions: {Count(plan.UnreadCount)}. Any repeats of the mirror there count twice.";
         foreach (var warning in plan.Warnings) yield return $"Warning: {warning}";

@@ -37,6 +37,17 @@ public sealed class MirrorRecordsTests
         }
     }
 
+    [Theory]
+    [InlineData("abcbcd", 2, 0)]
+    [InlineData("abacacd", 2, 1)]
+    [InlineData("abcaad", 0, 2)]
+    public void Every_record_that_equals_an_earlier_one_is_reported(string mirror, long repeats, long duplicates)
+    {
+        var records = Collect(mirror.Select(letter => (int)letter));
+
+        (records.RepeatCount, records.DuplicateCount).ShouldBe((repeats, duplicates));
+    }
+
     [Fact]
     public void A_record_with_many_copies_is_kept_each_time_without_a_search_of_all_copies()
     {
