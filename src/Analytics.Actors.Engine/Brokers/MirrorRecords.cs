@@ -43,7 +43,7 @@ internal sealed class MirrorRecords
 
     public long RepeatCount { get; private set; }
 
-    /// <summary>The number of kept records that equal an earlier one. A repeat that was not recognized is among them.</summary>
+    /// <summary>The number of kept records that have a timestamp and equal an earlier one. A repeat that was not recognized is among them.</summary>
     public long DuplicateCount { get; private set; }
 
     /// <summary>The offset after the last repeat, or 0 if there is none.</summary>
@@ -54,18 +54,21 @@ internal sealed class MirrorRecords
 
     public void Add(MirrorRecord record)
     {
-        var continued = IsRepeating ? ContinuedBy(record) : [];
-        var continuesRepetition = continued.Count > 0;
-        var isRestart = IsRepeating && OriginalOf(record) <= originals[^1];
-        if (!continuesRepetition && !isRestart) KeepSuspects();
         if (OriginalOf(record) is not { } first)
         {
+            KeepSuspects();
             Keep(record);
             return;
         }
 
+        originals = IsRepeating ? NextOriginals(record, first) : [];
+        if (originals.Count == 0)
+        {
+            KeepSuspects();
+            originals = CopiesOf(first);
+        }
+
         suspects.Add(record);
-        originals = continuesRepetition ? continued : CopiesOf(first);
         if (originals[^1] == records.Count - 1) DropSuspects();
     }
 
@@ -77,8 +80,12 @@ internal sealed class MirrorRecords
     // Without a timestamp, equal records are too common to be taken for repeats.
     private int? OriginalOf(MirrorRecord record) => record.Digest.TimestampMs >= 0 && indexes.TryGetValue(IdentityOf(record), out var index) ? index : null;
 
-    private List<int> ContinuedBy(MirrorRecord record) =>
-        [.. originals.Select(index => index + 1).Where(next => IdentityOf(records[next]) == IdentityOf(record))];
+    // During a repetition, a mirror either continues or restarts at a record that it has already passed.
+    private List<int> NextOriginals(MirrorRecord record, int first)
+    {
+        var continued = originals.Select(index => index + 1).Where(next => IdentityOf(records[next]) == IdentityOf(record)).ToList();
+        return continued.Count > 0 ? continued : CopiesOf(first).FindAll(index => index <= originals[^1]);
+    }
 
     private List<int> CopiesOf(int first) => copies.GetValueOrDefault(first) ?? [first];
 

@@ -13,7 +13,11 @@ public sealed class MirrorRecordsTests
     [InlineData("abacad|acade", "abacade")]
     [InlineData("abacd|ac|acde", "abacde")]
     [InlineData("abacd|ac", "abacd")]
-    public void A_repeat_can_start_at_a_record_that_the_source_had_twice(string mirror, string source)
+    // Runs of duplicates that follow each other are no restarts.
+    [InlineData("abca|cabaz", "abcabaz")]
+    [InlineData("abcdacaz", "abcdacaz")]
+    [InlineData("abcacbaz", "abcacbaz")]
+    public void Repeats_are_distinguished_from_the_duplicates_of_the_source(string mirror, string source)
     {
         var records = Collect(mirror.Replace("|", "", StringComparison.Ordinal).Select(letter => (int)letter));
 
@@ -41,7 +45,7 @@ public sealed class MirrorRecordsTests
     [InlineData("abcbcd", 2, 0)]
     [InlineData("abacacd", 2, 1)]
     [InlineData("abcaad", 0, 2)]
-    public void Every_record_that_equals_an_earlier_one_is_reported(string mirror, long repeats, long duplicates)
+    public void Skipped_repeats_and_kept_duplicates_are_counted(string mirror, long repeats, long duplicates)
     {
         var records = Collect(mirror.Select(letter => (int)letter));
 
@@ -49,7 +53,7 @@ public sealed class MirrorRecordsTests
     }
 
     [Fact]
-    public void A_record_with_many_copies_is_kept_each_time_without_a_search_of_all_copies()
+    public void A_record_with_many_copies_is_kept_each_time()
     {
         const int Heartbeat = 0;
         var source = Enumerable.Range(1, 200_000).SelectMany(value => (int[])[Heartbeat, value]).ToList();
