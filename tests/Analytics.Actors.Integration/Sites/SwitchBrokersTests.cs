@@ -101,7 +101,7 @@ public sealed class SwitchBrokersTests(TwoKafkas kafka)
         job.Start("b", job.Configure(kafka.B.Bootstrap));
 
         report.ShouldContain("have 2 repeated records");
-        report.ShouldContain("do not form a repeat: 1.");
+        report.ShouldContain("do not skip: 1.");
         await Wait.UntilAsync(async () => (await job.ResultsAsync(kafka.B)).Any(result => result.Round == 6), Waiting.Timeout, () => "round 6 has results");
         (await job.ResultsAsync(kafka.B)).Where(result => result.Round == 6).ShouldAllBe(result => result.Count == 7);
     }

@@ -99,7 +99,7 @@ internal static class SwitchBrokersCommand
         yield return "";
         if (plan.RepeatCount > 0) yield return $"The brokers have {Count(plan.RepeatCount)} repeated records near the positions. The nodes skip them.";
         if (plan.DuplicateCount > 0)
-            yield return $"Duplicates near the positions that do not form a repeat: {Count(plan.DuplicateCount)}. Each counts as a record of its own.";
+            yield return $"Duplicates near the positions that the nodes do not skip: {Count(plan.DuplicateCount)}. Each counts as a record of its own.";
         if (plan.UnreadCount > 0)
             yield return $"Offsets after the searched ranges, in all partitions: {Count(plan.UnreadCount)}. Any repeats of the mirror there count twice.";
         foreach (var warning in plan.Warnings) yield return $"Warning: {warning}";
