@@ -18,7 +18,8 @@ internal sealed class Pauses
     private readonly List<Move> moves = [];
     private readonly List<double> others = [];
 
-    private sealed record Waiting(TopicPartition Partition, long Offset, DateTime At);
+    /// <summary>A record that waits for its shard, with the time of its arrival.</summary>
+    internal sealed record Waiting(TopicPartition Partition, long Offset, DateTime At);
 
     /// <summary>A shard that moved to another owner, or that the same owner took over again, with or without a restart.</summary>
     /// <param name="Pause">The longest wait of any record at the time of the new owner's first commit.</param>
@@ -84,26 +85,28 @@ internal sealed class Pauses
     /// <summary>Returns <see cref="ToString"/>, followed by the three longest moves.</summary>
     private string Report() => string.Join('\n', [$"{this}", .. Moves.OrderByDescending(move => move.Pause).Take(3).Select(move => $"  {move}")]);
 
-    private void Add(IEnumerable<CommitAudit.ShardChange> changes, List<Waiting> waiting)
+    /// <summary>Adds the moves and waiting times of one shard, from its changes and records in the order of their times.</summary>
+    internal void Add(IEnumerable<CommitAudit.ShardChange> changes, List<Waiting> waiting)
     {
         var owner = "";
         CommitAudit.ShardChange? takeover = null;
-        var isReleased = false;
+        var hasOwnerReleased = false;
         var resumed = DateTime.MinValue;
-        var from = "";
+        (string Owner, bool HasReleased) previous = ("", false);
         foreach (var change in changes)
         {
             if (change.Owner is not null)
             {
                 // For consecutive takeovers, the previous owner is the one before the first takeover.
-                if (takeover is null) from = owner;
+                if (takeover is null) previous = (owner, hasOwnerReleased);
                 (takeover, owner) = (change, change.Owner);
+                hasOwnerReleased = false;
                 continue;
             }
 
             if (change.IsRelease)
             {
-                isReleased = true;
+                hasOwnerReleased = true;
                 continue;
             }
 
@@ -117,8 +120,9 @@ internal sealed class Pauses
                 continue;
             }
 
-            if (from.Length > 0) moves.Add(new Move(change.Shard, from, owner, change.At, (change.At - done[0].At).TotalSeconds, isReleased));
-            (takeover, isReleased, resumed) = (null, false, change.At);
+            var pause = (change.At - done[0].At).TotalSeconds;
+            if (previous.Owner.Length > 0) moves.Add(new Move(change.Shard, previous.Owner, owner, change.At, pause, previous.HasReleased));
+            (takeover, resumed) = (null, change.At);
         }
     }
 }
