@@ -1,4 +1,5 @@
 using Analytics.Actors.Kafka.Authentication;
+using Analytics.Actors.Kafka.Connections;
 using Confluent.Kafka;
 using CorePartition = Analytics.Actors.Core.TopicPartition;
 
@@ -27,19 +28,24 @@ internal static class ClientConversions
             .SetErrorHandler((_, error) => logger.Warning(error.Reason));
         if (assigned is not null) builder.SetPartitionsAssignedHandler((_, partitions) => assigned(partitions.Count));
         var consumer = builder.Build();
+        BrokerSockets.Install(KafkaNative.ClientOf(consumer.Handle));
         tokens?.Attach(consumer.Handle, logger);
         return consumer;
     }
 
     /// <summary>Creates an admin client that sends its log and errors to the logger.</summary>
-    public static IAdminClient NewAdmin(KafkaClientOptions options, ClientLogger logger)
+    public static IAdminClient NewAdmin(KafkaClientOptions options, ClientLogger logger) => NewAdmin(options.ForAdmin(), options.Tokens, logger);
+
+    /// <inheritdoc cref="NewAdmin(KafkaClientOptions, ClientLogger)"/>
+    public static IAdminClient NewAdmin(Dictionary<string, string> configuration, BrokerTokens? tokens, ClientLogger logger)
     {
         KafkaNative.Initialize();
-        var admin = new AdminClientBuilder(options.ForAdmin())
+        var admin = new AdminClientBuilder(configuration)
             .SetLogHandler((_, message) => logger.Native(message))
             .SetErrorHandler((_, error) => logger.Warning(error.Reason))
             .Build();
-        options.Tokens?.Attach(admin.Handle, logger);
+        BrokerSockets.Install(KafkaNative.ClientOf(admin.Handle));
+        tokens?.Attach(admin.Handle, logger);
         return admin;
     }
 

@@ -1,3 +1,4 @@
+using Analytics.Actors.Kafka.Connections;
 using Analytics.Actors.Kafka.Identity;
 using Confluent.Kafka;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
@@ -102,6 +103,7 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
     private readonly RecreationWatch recreation;
     private readonly ClusterWatch? cluster;
     private readonly IntPtr nativeClient;
+    private readonly IDisposable? tracking;
     private readonly Action<long>? received;
     private readonly long bytesMax;
 
@@ -138,6 +140,7 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
         configuration["enable.partition.eof"] = "true";
         consumer = ClientConversions.NewConsumer(configuration, options.Tokens, logger);
         nativeClient = KafkaNative.ClientOf(consumer.Handle).DangerousGetHandle();
+        tracking = options.Connections?.Track(BrokerSockets.IdOf(KafkaNative.ClientOf(consumer.Handle)), role, fetches: true);
         loop = new ConsumerLoop(consumer, this, logger);
         if (mode == FetchMode.Paced) gate = new FetchGate(nativeClient, buffer, bytesMax);
         loop.Start();
@@ -435,6 +438,7 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
 
     void IConsumerLoopOwner.OnClosing()
     {
+        tracking?.Dispose();
         gate?.Dispose();
         foreach (var reading in assigned.Values) buffer.Discard(reading);
     }

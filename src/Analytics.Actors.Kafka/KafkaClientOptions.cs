@@ -1,4 +1,5 @@
 using Analytics.Actors.Kafka.Authentication;
+using Analytics.Actors.Kafka.Connections;
 using Analytics.Actors.Kafka.Identity;
 
 namespace Analytics.Actors.Kafka;
@@ -14,7 +15,7 @@ internal sealed record KafkaClientOptions
     /// <summary>The allowance for the enclosing record batch, which a topic's max.message.bytes needs in addition to the record size.</summary>
     private const int BatchOverheadBytes = 64 * 1024;
 
-    private const string FetchWait = "fetch.wait.max.ms", TransactionTimeoutMs = "transaction.timeout.ms";
+    private const string FetchWait = "fetch.wait.max.ms", TransactionTimeoutMs = "transaction.timeout.ms", SocketTimeoutMs = "socket.timeout.ms";
     private const string DefaultFetchWait = "500";
     private const int PacedFetchWaitMs = 10;
 
@@ -55,6 +56,9 @@ internal sealed record KafkaClientOptions
 
     /// <summary>The only cluster whose brokers the clients may use; null if they may use any.</summary>
     public ExpectedCluster? Cluster { get; init; }
+
+    /// <summary>Watches the connections of the long-lived clients; null outside a node.</summary>
+    public ConnectionWatch? Connections { get; init; }
 
     /// <summary>True if producers compress their records.</summary>
     internal bool IsCompressing => ((string[])["compression.type", "compression.codec"])
@@ -266,8 +270,9 @@ internal sealed record KafkaClientOptions
         // A request is retried while the broker completes the previous transaction, which takes only milliseconds.
         config.TryAdd("retry.backoff.ms", "10");
         // The commit prevents gaps. librdkafka derives the other options from the timeout of a transaction, and refuses larger values.
-        foreach (var name in (string[])["enable.gapless.guarantee", "message.timeout.ms", "delivery.timeout.ms", "socket.timeout.ms"])
-            config.Remove(name);
+        foreach (var name in (string[])["enable.gapless.guarantee", "message.timeout.ms", "delivery.timeout.ms"]) config.Remove(name);
+        var isSocketTimeoutAllowed = int.TryParse(config.GetValueOrDefault(SocketTimeoutMs), out var ms) && ms <= TransactionTimeout.TotalMilliseconds;
+        if (!isSocketTimeoutAllowed) config.Remove(SocketTimeoutMs);
         return config;
     }
 

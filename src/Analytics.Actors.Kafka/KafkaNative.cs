@@ -97,6 +97,15 @@ internal static unsafe partial class KafkaNative
     internal static partial void rd_kafka_conf_set_log_cb(IntPtr configuration, delegate* unmanaged[Cdecl]<IntPtr, int, IntPtr, IntPtr, void> callback);
 
     [LibraryImport(LibraryName)]
+    internal static partial void rd_kafka_conf_set_socket_cb(IntPtr configuration, delegate* unmanaged[Cdecl]<int, int, int, IntPtr, int> callback);
+
+    [LibraryImport(LibraryName)]
+    internal static partial void rd_kafka_conf_set_closesocket_cb(IntPtr configuration, delegate* unmanaged[Cdecl]<int, IntPtr, int> callback);
+
+    [LibraryImport(LibraryName)]
+    internal static partial IntPtr rd_kafka_conf(IntPtr client);
+
+    [LibraryImport(LibraryName)]
     internal static partial void rd_kafka_conf_set_events(IntPtr configuration, int events);
 
     [LibraryImport(LibraryName)]

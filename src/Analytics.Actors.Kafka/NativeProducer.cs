@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
 using System.Text;
-using Analytics.Actors.Kafka.Authentication;
+using Analytics.Actors.Kafka.Connections;
 using Confluent.Kafka;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
 using static Analytics.Actors.Kafka.KafkaNative;
@@ -35,14 +35,16 @@ internal sealed unsafe class NativeProducer : IDisposable
 
     /// <param name="report">Is called once per accepted message on the producer's thread, with the error, the offset and the
     /// sender.</param>
-    public NativeProducer(IReadOnlyDictionary<string, string> configuration, BrokerTokens? tokens, ClientLogger logger,
+    public NativeProducer(IReadOnlyDictionary<string, string> configuration, KafkaClientOptions options, ClientLogger logger,
         Action<ErrorCode, long, object> report)
     {
         KafkaNative.Initialize();
         this.logger = logger;
         this.report = report;
         client = new Client(configuration, logger, topics);
-        tokens?.Attach(client, logger);
+        BrokerSockets.Install(client);
+        client.Tracking = options.Connections?.Track(BrokerSockets.IdOf(client), logger.Client);
+        options.Tokens?.Attach(client, logger);
         queue = rd_kafka_queue_get_main(client.Pointer);
         thread = new Thread(Run) { IsBackground = true, Name = $"kafka-{logger.Client}" };
         thread.Start();
@@ -290,8 +292,11 @@ internal sealed unsafe class NativeProducer : IDisposable
 
         public IntPtr Pointer => handle;
 
+        public IDisposable? Tracking { get; set; }
+
         protected override bool ReleaseHandle()
         {
+            Tracking?.Dispose();
             foreach (var topic in topics.Values) rd_kafka_topic_destroy(topic);
             rd_kafka_destroy(handle);
             log.Free();

@@ -63,7 +63,7 @@ internal sealed class PartitionProducer : IDisposable
         this.isWithoutGaps = isWithoutGaps;
         var logger = new ClientLogger("producer", log);
         cluster = ClusterWatch.For(options.Cluster, configuration, logger);
-        producer = new NativeProducer(configuration, options.Tokens, logger, (error, offset, done) => End(error, offset, (Action<SendOutcome>)done));
+        producer = new NativeProducer(configuration, options, logger, (error, offset, done) => End(error, offset, (Action<SendOutcome>)done));
     }
 
     /// <summary>

@@ -1,6 +1,7 @@
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Positions;
+using Analytics.Actors.Kafka.Connections;
 using Analytics.Actors.Kafka.Identity;
 using Analytics.Actors.Kafka.Lookups;
 using Confluent.Kafka;
@@ -46,6 +47,7 @@ internal sealed class PositionLookup : IDisposable
     private readonly string address, group;
     private readonly TimeSpan timeout;
     private readonly IConsumer<byte[]?, byte[]?> reader;
+    private readonly IDisposable? tracking;
 
     // The admin client is reused, because disposing one takes about 100 ms.
     private readonly IAdminClient admin;
@@ -71,6 +73,7 @@ internal sealed class PositionLookup : IDisposable
         // The end-of-partition event shows that the requested record does not exist.
         configuration["enable.partition.eof"] = "true";
         reader = ClientConversions.NewConsumer(configuration, options.Tokens, logger);
+        tracking = options.Connections?.Track(BrokerSockets.IdOf(KafkaNative.ClientOf(reader.Handle)), logger.Client);
         admin = new DependentAdminClientBuilder(reader.Handle).Build();
     }
 
@@ -290,6 +293,7 @@ internal sealed class PositionLookup : IDisposable
         // A running query ends by its timeout at the latest.
         queryLock.Wait();
         isDisposed = true;
+        tracking?.Dispose();
         admin.Dispose();
         reader.Dispose();
         queryLock.Release();
