@@ -124,17 +124,23 @@ internal sealed class PostgreSqlCheckpointStore : CheckpointStore
         SemaphoreSlim slots, Func<NpgsqlConnection, PostgreSqlSession, Task<T>> work, CancellationToken cancellation, bool isAcquired = false)
     {
         if (!isAcquired) await slots.WaitAsync(cancellation).ConfigureAwait(false);
+        DeadConnections.Guard? guard = null;
         try
         {
             ObjectDisposedException.ThrowIf(disposed, this);
             await using var connection = await sessions.OpenAsync(cancellation).ConfigureAwait(false);
+            using var watching = guard = DeadConnections.Watch(connection);
             var session = new PostgreSqlSession(connection, address.ToString()) { IsShared = sessions.SharesSessions };
             return await work(connection, session).ConfigureAwait(false);
         }
-        catch (Exception failure) when (failure is NpgsqlException or IOException or SocketException or TimeoutException)
+        catch (Exception failure) when (failure is NpgsqlException or IOException or SocketException or TimeoutException or CommitOutcomeUnknownException)
         {
-            if (failure is PostgresException { SqlState: PostgresErrorCodes.ReadOnlySqlTransaction }) sessions.Clear();
-            throw new StoreUnavailableException($"{address}: {PostgreSqlSession.Explain(failure)}", failure);
+            var isReadOnly = failure is PostgresException { SqlState: PostgresErrorCodes.ReadOnlySqlTransaction };
+            if (isReadOnly || DeadConnections.IsTimeout(failure)) sessions.Clear();
+            if (failure is CommitOutcomeUnknownException) throw;
+            var cause = guard is { HasEnded: true }
+                ? $"the server has acknowledged no packet for {DeadConnections.DeadAfter.TotalSeconds:0} s" : PostgreSqlSession.Explain(failure);
+            throw new StoreUnavailableException($"{address}: {cause}", failure);
         }
         finally
         {

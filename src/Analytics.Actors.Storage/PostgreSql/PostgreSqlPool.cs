@@ -20,6 +20,9 @@ internal sealed class PostgreSqlPool : IAsyncDisposable
     // checkpoint would grow with the fleet. The other clients of a shared session must not get these settings.
     private const string IndexLookups = "SET enable_hashjoin = off; SET enable_mergejoin = off; SET jit = off;";
 
+    // By default, the server keeps the sessions of a lost machine or of an ended connection for two hours. They count toward max_connections.
+    private const string ServerKeepAlive = "SET tcp_keepalives_idle = 20; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 8;";
+
     private readonly IReadOnlyList<NpgsqlDataSource> hosts;
     private readonly List<PoolerCheck> poolers = [];
     private readonly TimeSpan openingLimit;
@@ -40,9 +43,10 @@ internal sealed class PostgreSqlPool : IAsyncDisposable
             NoResetOnClose = true,
             // The error detail names a duplicate key.
             IncludeErrorDetail = true,
-            // Keepalives turn a connection that a router or firewall has dropped into a failure.
+            // A proxy can close a connection that carries only TCP's own keepalive probes.
             KeepAlive = 30,
         };
+        DeadConnections.EnableKeepAlive(settings);
         if (!address.Settings.ShouldSerialize("Timeout")) settings.Timeout = 5;
         else if (settings.Timeout == 0) settings.Timeout = OpenSecondsMax;
         // The library applies its own timeout to every step except the TLS handshake.
@@ -70,7 +74,7 @@ internal sealed class PostgreSqlPool : IAsyncDisposable
                 {
                     await pooler.RunAsync(connection).ConfigureAwait(false);
                     var session = new PostgreSqlSession(connection, name);
-                    await session.RunAsync(pooler.SharesSessions ? setup : IndexLookups + setup).ConfigureAwait(false);
+                    await session.RunAsync(pooler.SharesSessions ? setup : IndexLookups + ServerKeepAlive + setup).ConfigureAwait(false);
                     if (names.Length > 1
                         && (await session.ReadAsync("SELECT pg_is_in_recovery()", row => row.Boolean(0)).ConfigureAwait(false))[0])
                         throw new NpgsqlException($"{name} is a standby");
@@ -108,7 +112,7 @@ internal sealed class PostgreSqlPool : IAsyncDisposable
     }
 
     /// <summary>
-    /// Discards the pooled connections after their host has become read-only. The next connection looks for the new primary.
+    /// Discards the pooled connections after their host has become read-only or has timed out. The next connection looks for the new primary.
     /// </summary>
     public void Clear()
     {

@@ -34,9 +34,14 @@ internal sealed class IndexedSqlJournal(Config config) : SqlWriteJournal(config)
         var write = base.WriteMessagesAsync(writes, cancellationToken);
         pendingWrites[id] = write;
         _ = write.ContinueWith(
-            ended => pendingWrites.TryRemove(KeyValuePair.Create(id, (Task)ended)), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously,
-            TaskScheduler.Default);
+            ended => OnWriteEnded(id, ended), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
         return write;
+    }
+
+    private void OnWriteEnded(string persistenceId, Task write)
+    {
+        pendingWrites.TryRemove(KeyValuePair.Create(persistenceId, write));
+        if (write.Exception is { } failure) index.Database.OnFailed(failure);
     }
 
     /// <summary>Holds the index of one actor system.</summary>

@@ -120,6 +120,7 @@ internal sealed class JournalDatabase : IDisposable
             CancellationTimeout = -1, NoResetOnClose = true, Enlist = false,
         };
         settings.ApplicationName ??= "analytics-history";
+        DeadConnections.EnableKeepAlive(settings);
         settings.Remove("Target Session Attributes");
         if (settings.Host!.Contains(',')) settings.TargetSessionAttributes = "primary";
         return new JournalDatabase(null, settings.ConnectionString, address.ToString(), timeoutSeconds);
@@ -193,6 +194,12 @@ internal sealed class JournalDatabase : IDisposable
         else NpgsqlConnection.ClearPool((NpgsqlConnection)connection);
     }
 
+    /// <summary>Closes the idle connections after a timeout, because each of them could cost another one. The journal plugin shares the pool.</summary>
+    public void OnFailed(Exception failure)
+    {
+        if (Path is null && DeadConnections.IsTimeout(failure)) Dispose();
+    }
+
     public HistoryUnavailableException Unavailable(Exception cause) =>
         new($"Cannot use the history journal in {description}: {cause.Message}", cause);
 
@@ -237,6 +244,7 @@ internal sealed class JournalDatabase : IDisposable
         catch (Exception failure)
             when (failure is DbException or IOException or SocketException or TimeoutException or UnauthorizedAccessException or SerializationException)
         {
+            OnFailed(failure);
             throw Unavailable(failure);
         }
         finally

@@ -27,6 +27,8 @@ internal sealed class JournalIndex(JournalDatabase database) : IJournalIndex
         database, $"SELECT request, (SELECT max(sequence_number) FROM {Table} WHERE persistence_id = p0) FROM wanted",
         row => row.IsDBNull(1) ? 0 : row.GetInt64(1));
 
+    public JournalDatabase Database => database;
+
     /// <summary>Returns the sequence number of the station's last event, or 0 if it has none.</summary>
     public async Task<long> ReadHighestSequenceAsync(string persistenceId, CancellationToken cancellation) =>
         (await sequences.RunAsync([persistenceId], cancellation).ConfigureAwait(false))[0];
