@@ -20,6 +20,9 @@ partial class CheckpointStore
     public ValueTask<IReadOnlyList<NodeRow>> ReadNodesAsync(CancellationToken cancellation) =>
         QueryAsync(NodeQueries.ReadAsync, cancellation);
 
+    public ValueTask NoteRivalAsync(string node, string rival, CancellationToken cancellation) =>
+        WriteClusterAsync(session => NodeReports.WriteRival(session, node, rival), cancellation);
+
     public ValueTask<IReadOnlyList<ShardOwnerRow>> ReadOwnersAsync(CancellationToken cancellation) =>
         QueryAsync(NodeQueries.ReadOwnersAsync, cancellation);
 
@@ -30,7 +33,7 @@ partial class CheckpointStore
     }
 
     public ValueTask ForgetNodeAsync(string node, CancellationToken cancellation) =>
-        WriteClusterAsync(session => session.Add("DELETE FROM cluster_node WHERE node = $1", node), cancellation);
+        WriteClusterAsync(session => NodeQueries.Forget(session, node), cancellation);
 
     public ValueTask AppendEventsAsync(IReadOnlyList<ClusterEvent> events, CancellationToken cancellation) =>
         events.Count == 0 ? ValueTask.CompletedTask : WriteClusterAsync(session => NodeQueries.Append(session, events), cancellation);
@@ -46,8 +49,8 @@ partial class CheckpointStore
         session => session.ReadAsync("SELECT session, counters FROM node_activity WHERE start_ms >= $1", row => (row.Text(0), row.Text(1)), fromMs),
         cancellation);
 
-    public ValueTask<string> FoundAsync(string session, string cluster, CancellationToken cancellation) =>
-        WriteClusterAsync(opened => MembershipQueries.FoundAsync(opened, session, cluster), cancellation);
+    public ValueTask<string> FoundAsync(string session, string cluster, IReadOnlyCollection<Heartbeat> dead, CancellationToken cancellation) =>
+        WriteClusterAsync(opened => MembershipQueries.FoundAsync(opened, session, cluster, dead), cancellation);
 
     public ValueTask<bool> LeaseAsync(string member, TimeSpan duration, CancellationToken cancellation) =>
         WriteClusterAsync(session => MembershipQueries.LeaseAsync(session, member, duration), cancellation);
@@ -55,8 +58,8 @@ partial class CheckpointStore
     public ValueTask ReleaseLeaseAsync(string member, CancellationToken cancellation) =>
         WriteClusterAsync(session => MembershipQueries.ReleaseLease(session, member), cancellation);
 
-    public ValueTask NoteRemovedAsync(IReadOnlyList<string> members, CancellationToken cancellation) =>
-        WriteClusterAsync(session => MembershipQueries.NoteRemoved(session, members), cancellation);
+    public ValueTask<bool> NoteRemovedAsync(string by, IReadOnlyList<string> members, CancellationToken cancellation) =>
+        WriteClusterAsync(session => MembershipQueries.NoteRemovedAsync(session, by, members), cancellation);
 
     /// <summary>Returns the id of the store's Kafka cluster, or null if it has recorded none.</summary>
     public ValueTask<string?> ReadClusterIdAsync(CancellationToken cancellation) => QueryAsync(BrokerQueries.ReadClusterIdAsync, cancellation);

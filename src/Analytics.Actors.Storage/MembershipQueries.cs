@@ -8,17 +8,16 @@ internal static class MembershipQueries
     /// <summary>If two nodes find no cluster at the same time, the second waits on this lock for the first node's decision.</summary>
     private const string Lock = "SELECT 1 FROM cluster_founder FOR UPDATE";
 
-    public static async ValueTask<string> FoundAsync(StoreSession session, string founder, string cluster)
+    public static async ValueTask<string> FoundAsync(StoreSession session, string founder, string cluster, IReadOnlyCollection<Heartbeat> dead)
     {
         session.Lock(Lock);
-        var living = await session.ReadAsync(
+        var members = await session.ReadAsync(
             $"""
-            SELECT cluster FROM cluster_founder AS founded WHERE cluster <> '' AND EXISTS (
-                SELECT 1 FROM cluster_node AS node
-                WHERE node.session <> $1 AND {Alive(session)} AND (node.cluster = founded.cluster OR node.member = founded.cluster))
+            SELECT founded.cluster, node.session, node.seen_ms FROM cluster_founder AS founded, cluster_node AS node
+            WHERE founded.cluster <> '' AND node.session <> $1 AND {NodeQueries.IsExpected} AND founded.cluster IN (node.cluster, node.member)
             """,
-            row => row.Text(0), founder).ConfigureAwait(false);
-        if (living.Count > 0) return living[0];
+            row => (Cluster: row.Text(0), Heartbeat: new Heartbeat(row.Text(1), row.Integer(2))), founder).ConfigureAwait(false);
+        if (members.Exists(member => !dead.Contains(member.Heartbeat))) return members[0].Cluster;
         session.Add("UPDATE cluster_founder SET cluster = $1, lease_owner = '', lease_until_ms = 0", cluster);
         return cluster;
     }
@@ -29,8 +28,8 @@ internal static class MembershipQueries
         return (await session.ReadAsync(
             $"""
             UPDATE cluster_founder SET lease_owner = $1, lease_until_ms = {session.NowMs} + $2
-            WHERE (lease_owner IN ($1, '') OR lease_until_ms < {session.NowMs}
-                    OR NOT EXISTS (SELECT 1 FROM cluster_node WHERE member = lease_owner AND {Alive(session)}))
+            WHERE (lease_owner IN ($1, '') OR lease_until_ms - {session.NowMs} NOT BETWEEN 0 AND $2
+                    OR NOT EXISTS (SELECT 1 FROM cluster_node WHERE member = lease_owner AND {NodeQueries.IsExpected}))
                 AND NOT EXISTS (SELECT 1 FROM cluster_node WHERE removed = $1)
             RETURNING id
             """,
@@ -40,11 +39,12 @@ internal static class MembershipQueries
     public static void ReleaseLease(StoreSession session, string member) =>
         session.Add("UPDATE cluster_founder SET lease_owner = '', lease_until_ms = 0 WHERE lease_owner = $1", member);
 
-    public static void NoteRemoved(StoreSession session, IReadOnlyList<string> members)
+    public static async ValueTask<bool> NoteRemovedAsync(StoreSession session, string by, IReadOnlyList<string> members)
     {
+        session.Lock(Lock);
+        var ownRemoval = await session.ReadAsync("SELECT 1 FROM cluster_node WHERE removed = $1", _ => true, by).ConfigureAwait(false);
+        if (ownRemoval.Count > 0) return false;
         foreach (var member in members) session.Add("UPDATE cluster_node SET removed = member WHERE member = $1", member);
+        return true;
     }
-
-    /// <summary>Returns the SQL condition for a node that has sent a recent heartbeat and has neither left nor been declared down.</summary>
-    private static string Alive(StoreSession session) => $"{NodeQueries.IsExpected} AND {session.NowMs} - seen_ms <= {NodeRow.VanishedAfterMs}";
 }

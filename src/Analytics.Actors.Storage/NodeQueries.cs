@@ -35,13 +35,15 @@ internal static class NodeQueries
             entry.Node, entry.Session, entry.Address, entry.Version, string.Join(',', entry.Roles), (int)entry.State, entry.StartedMs, entry.Shards,
             load.RecordsPerSecond, load.CallsRunning, load.CpuShare, load.MemoryBytes, entry.ConfigurationVersion,
             entry.Member.Protocol, entry.Member.Address, entry.Member.Certificate, entry.Member.Cluster, entry.Member.HasBrokers);
+        NodeReports.Write(session, entry);
         return ReadAsync(session);
     }
 
     public static async ValueTask<IReadOnlyList<NodeRow>> ReadAsync(StoreSession session) => await session.ReadAsync(
         $"""
         SELECT node, session, address, version, roles, state, started_ms, shards, records_per_second, calls_running,
-            cpu_share, memory_bytes, configuration_version, {session.NowMs} - seen_ms, protocol, member, certificate, cluster, removed, has_brokers
+            cpu_share, memory_bytes, configuration_version, {session.NowMs} - seen_ms, protocol, member, certificate, cluster, removed, has_brokers,
+            seen_ms, {NodeReports.Columns}
         FROM cluster_node ORDER BY node
         """,
         row => new NodeRow(
@@ -50,8 +52,19 @@ internal static class NodeQueries
                 row.Integer(6), (int)row.Integer(7), new NodeLoad(row.Real(8), (int)row.Integer(9), row.Real(10), row.Integer(11)), row.Integer(12))
             {
                 Member = new MemberEntry(row.Text(15), row.Text(16), row.Text(17), (int)row.Integer(14), row.Boolean(19)),
+                Report = NodeReports.Parse(row.Text(21), row.Text(1)),
             },
-            Math.Max(0, row.Integer(13)), row.Text(18))).ConfigureAwait(false);
+            Math.Max(0, row.Integer(13)), row.Text(18))
+        {
+            SeenMs = row.Integer(20),
+            Rival = row.Text(22),
+        }).ConfigureAwait(false);
+
+    public static void Forget(StoreSession session, string node)
+    {
+        session.Add("DELETE FROM cluster_node WHERE node = $1", node);
+        NodeReports.Delete(session, node);
+    }
 
     public static async ValueTask<IReadOnlyList<ShardOwnerRow>> ReadOwnersAsync(StoreSession session) => await session.ReadAsync(
         "SELECT shard, CASE WHEN released THEN '' ELSE owner END, epoch, released FROM shard WHERE shard < (SELECT shard_count FROM store) ORDER BY shard",

@@ -4,7 +4,8 @@ namespace Analytics.Actors.Engine.Cluster;
 
 /// <summary>
 /// The registry in which nodes publish their status, so that they can find each other and any node can show the whole cluster. It does not place
-/// shards: the Akka cluster does, and a shard's epoch decides who may write. All times come from the store's clock, because node clocks differ.
+/// shards: the Akka cluster does, and a shard's epoch decides who may write. The store's clock stamps the heartbeats, but it can step, so a node
+/// times the heartbeats of the others itself.
 /// </summary>
 internal interface IClusterStore : IMembershipStore
 {
@@ -16,6 +17,9 @@ internal interface IClusterStore : IMembershipStore
 
     /// <summary>Reads all rows, ordered by node id.</summary>
     ValueTask<IReadOnlyList<NodeRow>> ReadNodesAsync(CancellationToken cancellation);
+
+    /// <summary>Sets <see cref="NodeRow.Rival"/>. A process that waits for a node id has no row in which it could report.</summary>
+    ValueTask NoteRivalAsync(string node, string rival, CancellationToken cancellation);
 
     /// <summary>Reads the last owner of each shard, ordered by shard. The owner's name is empty for a released or fenced shard.</summary>
     ValueTask<IReadOnlyList<ShardOwnerRow>> ReadOwnersAsync(CancellationToken cancellation);
@@ -71,6 +75,18 @@ internal sealed record NodeEntry(
 {
     /// <summary>The identity and address of the node as a cluster member.</summary>
     public MemberEntry Member { get; init; } = MemberEntry.None;
+
+    public NodeReport Report { get; init; } = NodeReport.None;
+}
+
+/// <summary>What a node reports about its machine and its attempt to join. Releases before 0.10 report nothing.</summary>
+/// <param name="Machine">The IP address from which the node reaches the store. It distinguishes a machine from its clone.</param>
+/// <param name="Problem">Why the node stays out of the cluster, with the remedy; empty if nothing keeps it out.</param>
+/// <param name="MayJoin">True if the node has reached all members, and other joining nodes must reach it too.</param>
+/// <param name="ClockAheadSeconds">How far the node's clock is ahead of the store's clock; 0 if the difference is within the tolerance.</param>
+internal sealed record NodeReport(string Machine, string Problem, bool MayJoin, long ClockAheadSeconds)
+{
+    public static readonly NodeReport None = new("", "", false, 0);
 }
 
 /// <summary>The current load of a node.</summary>
@@ -81,13 +97,21 @@ internal sealed record NodeEntry(
 internal readonly record struct NodeLoad(double RecordsPerSecond, int CallsRunning, double CpuShare, long MemoryBytes);
 
 /// <summary>A node's row in the registry.</summary>
-/// <param name="AgeMs">Time since the node was last seen, by the store's clock.</param>
+/// <param name="AgeMs">The time since the node's last heartbeat. The store estimates it by its clock, and a running node replaces that estimate.</param>
 /// <param name="Removed">The node's last <see cref="MemberEntry.Address"/> that the other members removed from the cluster; empty if none.</param>
 /// <param name="ReadMs">The part of the age that has elapsed since the row was read. No node can be seen while the store is unavailable.</param>
 internal sealed record NodeRow(NodeEntry Entry, long AgeMs, string Removed = "", long ReadMs = 0)
 {
     /// <summary>The time without a heartbeat after which a node that has not stopped gracefully counts as vanished.</summary>
     public const long VanishedAfterMs = 6_000;
+
+    /// <summary>The time of the last heartbeat by the store's clock, in Unix milliseconds.</summary>
+    public long SeenMs { get; init; }
+
+    /// <summary>The last message of a process that has waited for this node's id; empty if none has. It changes while that process waits.</summary>
+    public string Rival { get; init; } = "";
+
+    public Heartbeat Heartbeat => new(Entry.Session, SeenMs);
 
     /// <summary>The age of the node's last heartbeat at the time when the row was read.</summary>
     public long SilentMs => AgeMs - ReadMs;
@@ -103,6 +127,9 @@ internal sealed record NodeRow(NodeEntry Entry, long AgeMs, string Removed = "",
     /// <summary>True if the node has neither stopped nor been declared down.</summary>
     public bool IsExpected => Entry.State is NodeState.Starting or NodeState.Running or NodeState.Leaving;
 }
+
+/// <summary>Identifies one heartbeat of one process.</summary>
+internal readonly record struct Heartbeat(string Session, long SeenMs);
 
 /// <summary>The last owner of a shard, its epoch, and whether the shard has been released gracefully since.</summary>
 internal readonly record struct ShardOwnerRow(ShardId Shard, string Owner, Epoch Epoch, bool IsReleased);

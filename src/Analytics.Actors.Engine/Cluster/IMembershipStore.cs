@@ -12,10 +12,12 @@ internal interface IMembershipStore
     /// </summary>
     /// <param name="session">The session of the calling node. The node must already have written its row.</param>
     /// <param name="cluster">The node's address as the first member of the new cluster.</param>
-    ValueTask<string> FoundAsync(string session, string cluster, CancellationToken cancellation);
+    /// <param name="dead">The last heartbeats of the nodes that the caller has found dead. A node that has sent another heartbeat since is alive.</param>
+    ValueTask<string> FoundAsync(string session, string cluster, IReadOnlyCollection<Heartbeat> dead, CancellationToken cancellation);
 
     /// <summary>
-    /// Acquires or extends the lease. Returns false if another live member holds the lease, or if the other members have removed this member.
+    /// Acquires or extends the lease. Returns false if another member holds the lease, or if the other members have removed this member. A step of the
+    /// store's clock can end a lease early, but cannot extend it.
     /// </summary>
     /// <param name="member">The address of the calling member.</param>
     ValueTask<bool> LeaseAsync(string member, TimeSpan duration, CancellationToken cancellation);
@@ -23,8 +25,13 @@ internal interface IMembershipStore
     /// <summary>Releases the lease if this member holds it.</summary>
     ValueTask ReleaseLeaseAsync(string member, CancellationToken cancellation);
 
-    /// <summary>Records that the cluster has removed these members as unreachable. Each of them sees the removal in its own row and rejoins.</summary>
-    ValueTask NoteRemovedAsync(IReadOnlyList<string> members, CancellationToken cancellation);
+    /// <summary>
+    /// Records that the cluster has removed these members as unreachable. Each of them sees the removal in its own row and rejoins. Of two members that
+    /// remove each other, only the first succeeds.
+    /// </summary>
+    /// <param name="by">The address of the calling member.</param>
+    /// <returns>False if the caller was itself removed. Nothing is recorded then.</returns>
+    ValueTask<bool> NoteRemovedAsync(string by, IReadOnlyList<string> members, CancellationToken cancellation);
 }
 
 /// <summary>The identity and address of a node as an Akka cluster member.</summary>

@@ -78,7 +78,7 @@ internal sealed class NodeFacade(NodeHost host) : IShardAccess, IModuleAccess, I
         var running = host.Running;
         return new NodeConditions
         {
-            BrokersAwayFor = connections?.Brokers.DownFor is { } away && (!WasReady || away >= ClusterMembership.BrokersMissedAfter)
+            BrokersAwayFor = connections?.Brokers.DownFor is { } away && (!WasReady || away >= BrokerStandby.MissedAfter)
                 ? away : null,
             ForeignBrokers = connections?.Guard.Problem,
             RivalCluster = connections?.Claims.Problem,
@@ -90,6 +90,9 @@ internal sealed class NodeFacade(NodeHost host) : IShardAccess, IModuleAccess, I
             BlockedOutputs = running?.Outputs.Waiting ?? new Dictionary<TopicPartition, string>(),
             ModulesWithoutCode = Options.Roles.Shard ? Modules.WithoutCode(Pipeline) : [],
             MembershipProblem = connections?.Membership.Problem,
+            JoinObstacle = connections?.Registrar.Obstacle,
+            IdConflict = host.IdConflict ?? connections?.Registrar.RivalProblem,
+            MachineWarnings = connections is null ? [] : [.. connections.Membership.PortWarnings.Append(connections.Registrar.ClockWarning).OfType<string>()],
             StandbyReason = connections?.Membership.StandbyReason,
             ConfigurationVersion = running?.ConfigurationWatcher.RunningVersion ?? 0,
             ConfigurationProblem = running?.ConfigurationWatcher.Problem,

@@ -44,6 +44,9 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
     /// <inheritdoc cref="NodeContext.Pipeline"/>
     public PipelineConfiguration Pipeline => Context.Pipeline;
 
+    /// <summary>Why the starting node waits for its node id, or null.</summary>
+    public string? IdConflict { get; private set; }
+
     /// <summary>When startup began; the default value before that.</summary>
     public DateTimeOffset StartedAt { get; private set; }
 
@@ -129,12 +132,12 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
         var waits = new StartupSteps(options, parts, Context.Logger, cancellation);
         var store = await waits.OpenStoreAsync().ConfigureAwait(false);
         if (store.Warning is { } warning) Context.Observer.Warn(warning);
-        // The registration overwrites this row.
-        var predecessor = (await parts.Store.ReadNodesAsync(cancellation).ConfigureAwait(false)).FirstOrDefault(row => row.Entry.Node == options.NodeId);
+        var machine = TransportSetup.MachineOf(options);
+        var predecessor = await waits.AwaitNodeIdAsync(machine, reason => IdConflict = reason).ConfigureAwait(false);
         if (predecessor is { IsExpected: true }) Context.Observer.NodeLost($"Node {options.NodeId} has started again without a graceful shutdown.");
         var identity = new NodeIdentity(
             options.NodeId, ProductVersion.Text, options.Roles.Names, StartedAt,
-            () => NodeRoles.AddressOf(options.Advertise, ListeningAt), SampleAsync);
+            () => NodeRoles.AddressOf(options.Advertise, ListeningAt), SampleAsync) { Machine = machine };
         // The node joins its cluster in the background while the second phase runs.
         var connected = connections = new NodeConnections(Context, store, identity, () => running is not null, Questions);
         _ = connected.Registrar.Dismissed.ContinueWith(

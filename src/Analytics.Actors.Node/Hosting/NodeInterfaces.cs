@@ -166,6 +166,15 @@ internal sealed record NodeConditions
     /// <summary>Why the node is not a member of its cluster, or null if it is.</summary>
     public required string? MembershipProblem { get; init; }
 
+    /// <inheritdoc cref="ClusterRegistrar.Obstacle"/>
+    public string? JoinObstacle { get; init; }
+
+    /// <summary>Describes another process with the same node id, or is null.</summary>
+    public string? IdConflict { get; init; }
+
+    /// <summary>The ports of other members that this node cannot connect to, and a clock that differs from the database's.</summary>
+    public IReadOnlyList<string> MachineWarnings { get; init; } = [];
+
     /// <summary>Why the node leaves the shards to the other nodes, or null.</summary>
     public string? StandbyReason { get; init; }
 

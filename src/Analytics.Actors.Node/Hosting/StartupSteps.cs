@@ -6,6 +6,8 @@ using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting.Producing;
 using Analytics.Actors.Node.LogEvents;
+using Analytics.Actors.Node.Membership.Joining;
+using Analytics.Actors.Node.Membership.Peers;
 using Analytics.Actors.Node.Upgrade;
 using Microsoft.Extensions.Logging;
 
@@ -35,6 +37,32 @@ internal sealed class StartupSteps(NodeOptions options, NodeDependencies depende
             }
         }).ConfigureAwait(false);
         return identity!;
+    }
+
+    /// <summary>Waits until no running process has this node's id.</summary>
+    /// <param name="machine">See <see cref="NodeReport.Machine"/>.</param>
+    /// <param name="report">Receives the reason for the wait, and null at its end.</param>
+    /// <returns>The row of this node's previous process, if there is one.</returns>
+    public async Task<NodeRow?> AwaitNodeIdAsync(string machine, Action<string?> report)
+    {
+        var check = new NodeIdCheck(
+            dependencies.Store, options.NodeId, machine, (peer, token) => PortProbe.WithoutIdentity().RunAsync(peer, token), dependencies.Time);
+        string? reason = null;
+        await AwaitOthersAsync(async () =>
+        {
+            try
+            {
+                reason = await check.WhyWaitAsync(cancellation).ConfigureAwait(false);
+                report(reason);
+            }
+            catch (StoreUnavailableException) when (reason is not null)
+            {
+                // A new process would find only old heartbeats after the outage, and would take the id.
+            }
+
+            return reason;
+        }).ConfigureAwait(false);
+        return check.Holder;
     }
 
     /// <summary>Waits until the brokers are those of the store, or the store has adopted them.</summary>

@@ -66,4 +66,19 @@ internal static partial class ClusterLogEvents
         "Cannot record in the store that this node has left. The cluster will report it as vanished.",
         EventName = "LeaveNotStored")]
     public static partial void LeaveNotStored(this ILogger logger);
+
+    [LoggerMessage(512, LogLevel.Warning, "ClocksDiffer: {Difference}", EventName = "ClocksDiffer")]
+    public static partial void ClocksDiffer(this ILogger logger, string difference);
+
+    [LoggerMessage(513, LogLevel.Warning, "MemberEnded: Node {NodeId} is removed from the cluster without a timeout, because {Evidence}.",
+        EventName = "MemberEnded")]
+    public static partial void MemberEnded(this ILogger logger, string nodeId, string evidence);
+
+    [LoggerMessage(514, LogLevel.Warning, "PeerUnreachable: {Problem}", EventName = "PeerUnreachable")]
+    public static partial void PeerUnreachable(this ILogger logger, string problem);
+
+    [LoggerMessage(515, LogLevel.Warning,
+        "ClockStepped: The clock of this machine has stepped by {Seconds:0} s. Windows that were open may close early or late.",
+        EventName = "ClockStepped")]
+    public static partial void ClockStepped(this ILogger logger, double seconds);
 }

@@ -6,57 +6,26 @@ using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Node.LogEvents;
+using Analytics.Actors.Node.Membership.Joining;
+using Analytics.Actors.Node.Membership.Peers;
 using Microsoft.Extensions.Logging;
 
 namespace Analytics.Actors.Node.Membership;
 
 /// <summary>
-/// Keeps this node in its cluster. It discovers the other nodes in the store and forms a new cluster if none exists. If the node is
-/// removed, it rejoins without restarting the process.
+/// Keeps this node in its cluster. It starts an incarnation, lets it join, and watches it. If the node is removed, it rejoins without restarting the process.
 /// </summary>
 internal sealed class ClusterMembership : IAsyncDisposable
 {
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
-
-    // The polling interval during startup, for detecting that another node has formed the cluster or that all shards are running.
-    private static readonly TimeSpan FastPoll = TimeSpan.FromMilliseconds(100);
-
-    // After this timeout, the nodes are looked up again, because the contacted nodes may be gone.
-    private static readonly TimeSpan JoinLimit = TimeSpan.FromSeconds(3);
-
-    // Akka repeats a join request that gets no result forever, and ClusterLog drops its warnings.
-    private static readonly TimeSpan AdmittedWithin = TimeSpan.FromSeconds(60);
-
-    // A member that is briefly unreachable may still recover.
-    private static readonly TimeSpan StrandedAfter = TimeSpan.FromSeconds(3);
-
-    // Retry starting an unallocated shard after this delay.
-    private static readonly TimeSpan StartAgainAfter = TimeSpan.FromSeconds(1);
-
-    // The time allowed for shard allocation, in addition to the handoff timeout. Akka may lose the shard coordinator while every node looks
-    // healthy.
-    private static readonly TimeSpan PlacedWithin = TimeSpan.FromSeconds(10);
-
-    private static readonly IReadOnlySet<string> NoShards = new HashSet<string>();
-
-    // The timeout for a query to the shard coordinator.
-    private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(2);
-
-    // A running node with a heartbeat this old has lost the store. It cannot make progress on its shards, but other nodes can.
-    private static readonly TimeSpan StoreLostAfter = TimeSpan.FromSeconds(10);
-
-    // A node that reaches no broker gives up its shards only if other nodes have been connected for a while. So no node leaves during a
-    // total broker outage, or when some nodes reconnect earlier than others.
-    internal static readonly TimeSpan BrokersMissedAfter = TimeSpan.FromSeconds(4);
-    private static readonly TimeSpan BrokersLostAfter = TimeSpan.FromSeconds(10), PeersConnectedFor = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500), BrokerPoll = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan AdmissionRetry = TimeSpan.FromSeconds(1);
 
     private readonly ClusterSystemSettings settings;
     private readonly ClusterRegistrar registrar;
     private readonly IReadOnlyList<DnsEndPoint> seeds;
-    private readonly Func<TimeSpan?> withoutBrokers;
+    private readonly BrokerStandby brokers;
     private readonly ILogger logger;
     private readonly TimeProvider time;
-    private readonly long createdAt;
     private readonly CancellationTokenSource stopping = new();
     private readonly TaskCompletionSource joined = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<IShardOwner> owner = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -64,13 +33,13 @@ internal sealed class ClusterMembership : IAsyncDisposable
     private volatile bool isLeaving;
     private volatile bool isGivenUp;
     private volatile string? standbyReason;
-    private long? othersHaveBrokersSince;
     private Task running = Task.CompletedTask;
     private volatile ClusterSystem? current;
+    private volatile PortWatch? ports;
     private volatile IClusterExtension? extension;
 
     /// <param name="seeds">Seed nodes to contact in addition to the nodes in the store.</param>
-    /// <param name="withoutBrokers">Returns the time since a Kafka broker last responded, or null before the first request.</param>
+    /// <param name="withoutBrokers">See <see cref="BrokerStandby"/>.</param>
     public ClusterMembership(
         ClusterSystemSettings settings, ClusterRegistrar registrar, IReadOnlyList<DnsEndPoint> seeds, Func<TimeSpan?> withoutBrokers,
         ILogger logger)
@@ -78,10 +47,9 @@ internal sealed class ClusterMembership : IAsyncDisposable
         this.settings = settings;
         this.registrar = registrar;
         this.seeds = seeds;
-        this.withoutBrokers = withoutBrokers;
         this.logger = logger;
         time = settings.Time;
-        createdAt = time.GetTimestamp();
+        brokers = new BrokerStandby(registrar, withoutBrokers, time);
     }
 
     /// <summary>A task that completes when the node is a member and every shard of the cluster is running.</summary>
@@ -98,6 +66,9 @@ internal sealed class ClusterMembership : IAsyncDisposable
 
     /// <summary>The reason why this node is not a member, or null if it is a member.</summary>
     public string? Problem { get; private set; } = "the node is starting";
+
+    /// <inheritdoc cref="PortWatch.Warnings"/>
+    public IEnumerable<string> PortWarnings => ports?.Warnings ?? [];
 
     /// <summary>Starts joining the cluster. Shards are allocated to this node only after <see cref="Attach"/>.</summary>
     public void Start() => running = Task.Run(RunAsync);
@@ -125,7 +96,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
         try
         {
             return current is { } system && system.Cluster.State.Unreachable.IsEmpty
-                && await system.RunsAsync(shard, AskTimeout).ConfigureAwait(false);
+                && await system.RunsAsync(shard, ClusterSystem.AskTimeout).ConfigureAwait(false);
         }
         catch (Exception failure) when (failure is AskTimeoutException or TaskCanceledException)
         {
@@ -180,7 +151,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
             {
                 if (reason != standbyReason) logger.NodeWaits(reason);
                 standbyReason = reason;
-                await Task.Delay(StartAgainAfter, time, cancellation).ConfigureAwait(false);
+                await Task.Delay(AdmissionRetry, time, cancellation).ConfigureAwait(false);
             }
         }
         catch (Exception failure)
@@ -205,8 +176,9 @@ internal sealed class ClusterMembership : IAsyncDisposable
                 current = system = await ClusterSystem.StartAsync(settings).ConfigureAwait(false);
                 registrar.Member =
                     MemberEntry.None with { Address = system.Address, Certificate = NodeCertificate.Fingerprint(settings.Transport.Certificate) };
-                var sharding = RunShardsAsync(system);
-                var reason = await JoinAsync(system).ConfigureAwait(false) ?? await MonitorAsync(system, sharding).ConfigureAwait(false);
+                var sharding = new ShardStarter(system, settings, registrar, joined, actors => extension?.Maintain(actors)).RunAsync(owner.Task);
+                var join = new ClusterJoin(system, registrar, seeds, problem => Problem = problem, time, logger);
+                var reason = await join.RunAsync(stopping.Token).ConfigureAwait(false) ?? await MonitorAsync(system, sharding).ConfigureAwait(false);
                 Problem = reason;
                 logger.MemberRemoved(reason);
             }
@@ -221,7 +193,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
                 logger.MembershipFailed(failure);
             }
 
-            registrar.Member = MemberEntry.None;
+            registrar.EndIncarnation();
             current = null;
             if (system is not null) await system.DisposeAsync().ConfigureAwait(false);
             await Task.WhenAny(Task.Delay(TimeSpan.FromMilliseconds(Random.Shared.Next(200, 1_000)), time, stopping.Token))
@@ -229,259 +201,89 @@ internal sealed class ClusterMembership : IAsyncDisposable
         }
     }
 
-    /// <summary>Completes when the node is a member, or returns the reason why this incarnation cannot join.</summary>
-    private async Task<string?> JoinAsync(ClusterSystem system)
-    {
-        var logged = false;
-        long? strandedAt = null;
-        var hasRequested = false;
-        var requestingSince = time.GetTimestamp();
-        var cluster = "";
-        var up = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        system.Cluster.RegisterOnMemberUp(() => up.TrySetResult());
-        while (!system.Terminated.IsCompleted && system.Cluster.SelfMember.Status is not MemberStatus.Up)
-        {
-            stopping.Token.ThrowIfCancellationRequested();
-            strandedAt = IsStranded(system.Cluster) ? strandedAt ?? time.GetTimestamp() : null;
-            if (strandedAt is { } since && time.GetElapsedTime(since) >= StrandedAfter)
-                return "the node that was handling the join request is gone";
-            // Only uninterrupted requests count. An unreachable member delays every join until it is removed, and Akka logs that member.
-            if (!hasRequested || !system.Cluster.State.Unreachable.IsEmpty) requestingSince = time.GetTimestamp();
-            if (time.GetElapsedTime(requestingSince) >= AdmittedWithin)
-                return $"the cluster did not admit this node within {AdmittedWithin.TotalSeconds:0} s. Check that the nodes can reach each other";
-            hasRequested = false;
-            try
-            {
-                // The other nodes admit a node only if its certificate fingerprint is in a heartbeat row.
-                await registrar.RefreshAsync(stopping.Token).ConfigureAwait(false);
-                if (FindIncompatible() is { } other)
-                {
-                    var waits = $"Node {other.Node} (version {other.Version}) uses cluster protocol {other.Member.Protocol}, but this node uses "
-                        + $"protocol {MemberEntry.CurrentProtocol}. This node joins when {other.Node} has stopped.";
-                    if (Problem != waits) logger.NodeWaits(waits);
-                    Problem = waits;
-                    await Task.Delay(PollInterval, time, stopping.Token).ConfigureAwait(false);
-                    continue;
-                }
-
-                // A node also looks stranded between a change of its view and the next gossip, so several checks must agree.
-                var timeout = strandedAt is null ? JoinLimit : PollInterval;
-                cluster = await registrar.Store.FoundAsync(registrar.Session, system.Address, stopping.Token).ConfigureAwait(false);
-                registrar.Member = registrar.Member with { Cluster = cluster == system.Address ? cluster : "" };
-                if (cluster == system.Address)
-                {
-                    system.Cluster.Join(system.Cluster.SelfAddress);
-                }
-                else
-                {
-                    var members = registrar.Rows.Where(
-                        row => row.IsAlive && row.Entry.Member.Cluster == cluster && row.Entry.Session != registrar.Session)
-                        .Select(row => row.Entry).ToList();
-                    if (!logged) logger.NodeJoining(
-                        members.Count == 0 ? "a node that is starting" : string.Join(", ", members.Select(member => member.Node)));
-                    logged = true;
-                    List<Address> addresses =
-                    [
-                        .. members.Select(member => ClusterSystem.AddressOf(member.Member.Address)),
-                        .. seeds.Select(seed => system.At(seed.Host, seed.Port)),
-                        .. await system.DiscoverAsync(PollInterval).ConfigureAwait(false),
-                    ];
-                    // A node that lists itself as a seed would form a separate cluster.
-                    addresses.Remove(system.Cluster.SelfAddress);
-                    // A leaving node can accept a join request and exit before it has completed the join or handed over the shard coordinator.
-                    var areAllLeaving = members.Count > 0 && members.TrueForAll(member => member.State == NodeState.Leaving);
-                    hasRequested = addresses.Count > 0 && !areAllLeaving;
-                    if (hasRequested) system.Cluster.JoinSeedNodes(addresses);
-                    else timeout = FastPoll;
-                }
-
-                await Task.WhenAny(up.Task, system.Terminated, Task.Delay(timeout, time, stopping.Token)).ConfigureAwait(false);
-            }
-            catch (StoreUnavailableException failure)
-            {
-                Problem = $"the store is unreachable: {failure.Message}";
-                logger.JoinWaitsForStore(failure.Message);
-                await Task.Delay(PollInterval, time, stopping.Token).ConfigureAwait(false);
-            }
-        }
-
-        // The member can come up at any moment of the loop. Without its cluster's name, it would take the others for a second cluster.
-        if (system.Cluster.SelfMember.Status == MemberStatus.Up) registrar.Member = registrar.Member with { Cluster = cluster };
-        Problem = null;
-        registrar.Wake();
-        return null;
-    }
-
-    // Only full members can down an unreachable node, and no node can join until then. So a joining node needs a reachable full member that
-    // exchanges gossip with it. If the member that accepted the join fails before it informs the others, they ignore this node's gossip forever.
-    private static bool IsStranded(Cluster cluster)
-    {
-        var state = cluster.State;
-        return !state.Unreachable.IsEmpty
-            && !state.Members.Except(state.Unreachable).Any(member => member.Status != MemberStatus.Joining && state.SeenBy.Contains(member.Address));
-    }
-
-    // Finds a node with an incompatible protocol. Of two nodes that start at the same time, the one with the older protocol proceeds.
-    private NodeEntry? FindIncompatible() =>
-        registrar.Rows.Where(row => row.IsAlive && row.Entry.Session != registrar.Session).Select(row => row.Entry).FirstOrDefault(other =>
-        other.Member.Protocol < MemberEntry.CurrentProtocol
-            || (other.Member.Protocol > MemberEntry.CurrentProtocol && other.Member.Cluster.Length > 0));
-
-    private async Task RunShardsAsync(ClusterSystem system)
-    {
-        await Task.WhenAny(owner.Task, system.Terminated).ConfigureAwait(false);
-        if (!system.Terminated.IsCompleted) await system.RunShardsAsync(await owner.Task.ConfigureAwait(false)).ConfigureAwait(false);
-        var requestPause = Task.CompletedTask;
-        (IReadOnlySet<string> Running, long At) changed = (NoShards, time.GetTimestamp());
-        while (!system.Terminated.IsCompleted)
-        {
-            // Shard starts are requested once per StartAgainAfter. Until the node has joined, this loop runs more often than that.
-            if (joined.Task.IsCompleted) system.StartShards();
-            else if (requestPause.IsCompleted && system.StartShards()) requestPause = Task.Delay(StartAgainAfter, time);
-            var places = system.PlacesShards;
-            var isUp = system.Cluster.SelfMember.Status == MemberStatus.Up;
-            var running = isUp && (places || !joined.Task.IsCompleted) ? await RunningAsync(system).ConfigureAwait(false) : NoShards;
-            var runsAll = running.Count == settings.Shards || !settings.Roles.Contains(ClusterSystem.ShardRole);
-            if (runsAll && isUp) joined.TrySetResult();
-            if (runsAll || !places || !running.SetEquals(changed.Running)) changed = (running, time.GetTimestamp());
-            else if (time.GetElapsedTime(changed.At) > settings.HandOffLimit + PlacedWithin && !RowsHaveAll())
-                throw new InvalidOperationException(
-                    $"{settings.Shards - running.Count} shards have no owner. This node is the shard coordinator but has not allocated them.");
-            if (joined.Task.IsCompleted) system.IdleIfAlone();
-            if (joined.Task.IsCompleted && isUp) extension?.Maintain(system.Actors);
-            var pause = joined.Task.IsCompleted ? TimerAlignment.Until(StartAgainAfter, time) : FastPoll;
-            await Task.WhenAny(system.Terminated, Task.Delay(pause, time)).ConfigureAwait(false);
-        }
-    }
-
-    // A node that is too busy to respond still runs its shards, and its heartbeat row reports them.
-    private bool RowsHaveAll() => registrar.Rows.Where(row => row.IsAlive).Sum(row => row.Entry.Shards) >= settings.Shards;
-
-    private static async Task<IReadOnlySet<string>> RunningAsync(ClusterSystem system)
-    {
-        try
-        {
-            return await system.RunningAsync(AskTimeout).ConfigureAwait(false);
-        }
-        catch (Exception failure) when (failure is AskTimeoutException or TaskCanceledException)
-        {
-            // The cluster temporarily has no shard coordinator.
-            return NoShards;
-        }
-    }
-
     /// <summary>Monitors the membership. Completes with the reason why this incarnation is no longer a member.</summary>
     private async Task<string> MonitorAsync(ClusterSystem system, Task sharding)
     {
-        IReadOnlyList<string> before = [];
-        while (true)
+        Problem = null;
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(stopping.Token);
+        var watch = ports = new PortWatch(system, registrar, system.Probe, time, logger);
+        var probing = watch.RunAsync(ended.Token);
+        var removals = new MemberRemovals(system, registrar, watch, time, logger);
+        try
         {
-            stopping.Token.ThrowIfCancellationRequested();
-            // Without its shard region, this member would run no shards. As the oldest member, it could also block shard allocation.
-            if (sharding.IsFaulted) await sharding.ConfigureAwait(false);
-            if (system.Terminated.IsCompleted) return "this node was partitioned from the other nodes, which continued without it";
-            var members = system.Cluster.State.Members.Select(member => ClusterSystem.NameOf(member.UniqueAddress)).ToList();
-            var rows = registrar.Rows;
-            if (rows.FirstOrDefault(row => row.Entry.Session == registrar.Session)?.Removed == system.Address)
-                return "the other nodes removed this node while it was not responding";
-            try
+            while (true)
             {
-                var gone = before.Except(members).ToList();
-                // A node that was removed sees all other members disappear, and must not record them as removed.
-                if (gone.Count > 0 && members.Contains(system.Address))
-                    await registrar.Store.NoteRemovedAsync(gone, stopping.Token).ConfigureAwait(false);
-                if (rows.Any(row => row.IsAlive && row.Entry.Member.Cluster is { Length: > 0 } other && other != registrar.Member.Cluster)
-                    && await registrar.Store.FoundAsync(registrar.Session, registrar.Member.Cluster, stopping.Token)
-                    .ConfigureAwait(false) != registrar.Member.Cluster)
-                    return "another cluster was formed while this node could not reach the store";
+                stopping.Token.ThrowIfCancellationRequested();
+                var probed = watch.Probed.Next;
+                // Without its shard region, this member would run no shards. As the oldest member, it could also block shard allocation.
+                if (sharding.IsFaulted) await sharding.ConfigureAwait(false);
+                if (probing.IsFaulted) await probing.ConfigureAwait(false);
+                if (await ReviewAsync(system, removals).ConfigureAwait(false) is { } reason) return reason;
+                await Task.WhenAny(system.Terminated, probed, Task.Delay(TimerAlignment.Until(PollInterval, time), time, stopping.Token))
+                    .ConfigureAwait(false);
             }
-            catch (StoreUnavailableException)
-            {
-                // Keep the departed members, so that the store operations are retried in the next iteration.
-                members = [.. before.Union(members)];
-            }
-
-            before = members;
-            if (standbyReason is not null)
-            {
-                await system.LeaveAsync().ConfigureAwait(false);
-                return "this node must not take shards yet";
-            }
-
-            if (await HasLostBrokersAsync().ConfigureAwait(false))
-            {
-                await DownAsync(system).ConfigureAwait(false);
-                return "this node cannot reach any Kafka broker, but other nodes can";
-            }
-
-            DownNodesWithoutStore(system.Cluster, rows);
-            await Task.WhenAny(system.Terminated, Task.Delay(TimerAlignment.Until(PollInterval, time), time, stopping.Token))
-                .ConfigureAwait(false);
         }
+        finally
+        {
+            ports = null;
+            await ended.CancelAsync().ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Returns the reason why this incarnation must end, or null.</summary>
+    private async Task<string?> ReviewAsync(ClusterSystem system, MemberRemovals removals)
+    {
+        if (system.Terminated.IsCompleted) return "this node was partitioned from the other nodes, which continued without it";
+        var rows = registrar.Rows;
+        if (rows.FirstOrDefault(row => row.Entry.Session == registrar.Session)?.Removed == system.Address)
+            return "the other nodes removed this node while it was not responding";
+        try
+        {
+            await removals.ReviewAsync(stopping.Token).ConfigureAwait(false);
+            if (await IsSupersededAsync(rows).ConfigureAwait(false)) return "another cluster was formed while this node could not reach the store";
+        }
+        catch (StoreUnavailableException)
+        {
+            // The next review repeats the operations.
+        }
+
+        if (standbyReason is not null)
+        {
+            await system.LeaveAsync().ConfigureAwait(false);
+            return "this node must not take shards yet";
+        }
+
+        var isAnotherNodeKeptOut = rows.Any(row => row.IsAlive && row.Entry.Report.Problem.Length > 0);
+        if (isAnotherNodeKeptOut && system.HasLostAddress) return ClusterSystem.AddressLost;
+        if (!await brokers.MustLeaveAsync(stopping.Token).ConfigureAwait(false)) return null;
+        await DownAsync(system).ConfigureAwait(false);
+        return "this node cannot reach any Kafka broker, but other nodes can";
+    }
+
+    private async Task<bool> IsSupersededAsync(IReadOnlyList<NodeRow> rows)
+    {
+        var own = registrar.Member.Cluster;
+        var isAnotherClusterAlive = rows.Any(row => row.IsAlive && row.Entry.Member.Cluster is { Length: > 0 } other && other != own);
+        if (!isAnotherClusterAlive) return false;
+        List<Heartbeat> dead = [.. rows.Where(registrar.HasSeenVanish).Select(row => row.Heartbeat)];
+        return await registrar.Store.FoundAsync(registrar.Session, own, dead, stopping.Token).ConfigureAwait(false) != own;
     }
 
     // Downs this node explicitly, so that the other nodes need not wait for failure detection.
     private async Task DownAsync(ClusterSystem system)
     {
         system.Cluster.Down(system.Cluster.SelfAddress);
-        await Task.WhenAny(system.Terminated, Task.Delay(AskTimeout, time)).ConfigureAwait(false);
+        await Task.WhenAny(system.Terminated, Task.Delay(ClusterSystem.AskTimeout, time)).ConfigureAwait(false);
     }
 
     private async Task AwaitBrokersAsync()
     {
-        while (withoutBrokers() > BrokersMissedAfter)
+        while (!brokers.TryReturn())
         {
-            Problem = "this node cannot reach any Kafka broker";
-            await Task.Delay(FastPoll, time, stopping.Token).ConfigureAwait(false);
-        }
-    }
-
-    private async Task<bool> HasLostBrokersAsync()
-    {
-        var silence = withoutBrokers();
-        var hasBrokers = silence < BrokersMissedAfter;
-        if (registrar.Member.HasBrokers != hasBrokers)
-        {
-            registrar.Member = registrar.Member with { HasBrokers = hasBrokers };
-            registrar.Wake();
-        }
-
-        if (hasBrokers || !OthersHaveBrokers())
-        {
-            othersHaveBrokersSince = null;
-            return false;
-        }
-
-        othersHaveBrokersSince ??= time.GetTimestamp();
-        if (!(silence > BrokersLostAfter) || time.GetElapsedTime(othersHaveBrokersSince.Value) < PeersConnectedFor) return false;
-        try
-        {
-            await registrar.RefreshAsync(stopping.Token).ConfigureAwait(false);
-            return OthersHaveBrokers();
-        }
-        catch (StoreUnavailableException)
-        {
-            return false;
-        }
-    }
-
-    private bool OthersHaveBrokers() =>
-        registrar.Rows.Any(row => row.IsAlive && row.Entry.Session != registrar.Session && row.Entry.Member.HasBrokers
-            && row.Entry.Member.Cluster == registrar.Member.Cluster);
-
-    private void DownNodesWithoutStore(Cluster cluster, IReadOnlyList<NodeRow> rows)
-    {
-        // Only a node whose own heartbeats were punctual for the whole period may judge the others. The registrar can have a different
-        // clock.
-        if (registrar.SteadyFor < StoreLostAfter || time.GetElapsedTime(createdAt) < StoreLostAfter) return;
-        // Check membership against the cluster state, because a node may have lost the store before it recorded its cluster.
-        foreach (var row in rows.Where(row => row.AgeMs > StoreLostAfter.TotalMilliseconds))
-        {
-            var lost = cluster.State.Members.FirstOrDefault(member => member.Status == MemberStatus.Up
-                && ClusterSystem.NameOf(member.UniqueAddress) == row.Entry.Member.Address);
-            if (lost is null) continue;
-            logger.NodeWithoutStore(row.Entry.Node, row.AgeMs / 1000.0);
-            cluster.Down(lost.Address);
+            Problem = brokers.IsBackingOff
+                ? "it has lost Kafka again soon after it got shards, and waits before its next attempt. Check the MTU of the path to the brokers"
+                : "this node cannot reach any Kafka broker";
+            await Task.Delay(BrokerPoll, time, stopping.Token).ConfigureAwait(false);
         }
     }
 }

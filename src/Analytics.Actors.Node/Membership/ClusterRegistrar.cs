@@ -4,6 +4,8 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Node.LogEvents;
+using Analytics.Actors.Node.Membership.Heartbeats;
+using Analytics.Actors.Node.Membership.Joining;
 using Microsoft.Extensions.Logging;
 
 namespace Analytics.Actors.Node.Membership;
@@ -16,7 +18,11 @@ internal readonly record struct NodeStats(int Shards, double RecordsApplied, int
 /// only later.</param>
 /// <param name="Read">Returns the changing values within one second. If the loop is blocked, it returns the last known values.</param>
 internal sealed record NodeIdentity(
-    string Node, string Version, IReadOnlyList<string> Roles, DateTimeOffset StartedAt, Func<string> Address, Func<Task<NodeStats>> Read);
+    string Node, string Version, IReadOnlyList<string> Roles, DateTimeOffset StartedAt, Func<string> Address, Func<Task<NodeStats>> Read)
+{
+    /// <inheritdoc cref="NodeReport.Machine"/>
+    public string Machine { get; init; } = "";
+}
 
 /// <summary>
 /// Writes this node's heartbeat row to the store every two seconds and caches the rows of all nodes. It also writes cluster events, and
@@ -53,18 +59,16 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
     private readonly ConcurrentDictionary<string, bool> untrusted = new(StringComparer.Ordinal);
     private readonly SemaphoreSlim heartbeatLock = new(1);
     private readonly LoadMeter meter;
+    private readonly HeartbeatWatch watch;
+    private readonly ClockWatch clock;
+    private readonly Signal wake = new();
     private readonly CancellationTokenSource stopping = new();
-    private TaskCompletionSource wake = NewWake();
-    private TaskCompletionSource heartbeatDone = NewWake();
     private Task running = Task.CompletedTask;
     private volatile string? storeFailure;
     private volatile NodeState state = NodeState.Starting;
-    private volatile IReadOnlyList<NodeRow> rows = [];
-    private long? rowsAt;
+    private volatile bool mayJoin;
+    private volatile SeenRival? rival;
     private bool isDisposed;
-
-    // The start of the current run of punctual heartbeats. A node that was itself disconnected must not report other nodes as vanished.
-    private long? steadySince;
 
     public ClusterRegistrar(IClusterStore store, NodeIdentity identity, TimeProvider time, ILogger logger)
     {
@@ -73,6 +77,8 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
         this.time = time;
         this.logger = logger;
         meter = new LoadMeter(time);
+        watch = new HeartbeatWatch(time);
+        clock = new ClockWatch(time, logger);
     }
 
     /// <summary>Raised after each heartbeat that the store has accepted.</summary>
@@ -80,6 +86,11 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
 
     /// <summary>Raised on one node of the cluster for each process that has recently stopped sending heartbeats.</summary>
     public event Action<NodeRow>? Vanished;
+
+    /// <summary>Raised after each attempt to send a heartbeat and read the rows.</summary>
+    public Signal RowsRead { get; } = new();
+
+    public string Node => identity.Node;
 
     /// <summary>The store, for reading events and shard owners. The node writes its own events through <see cref="Report"/>.</summary>
     public IClusterStore Store { get; }
@@ -90,25 +101,24 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
     /// <summary>The details that other cluster members need to reach this node.</summary>
     public MemberEntry Member { get; set; } = MemberEntry.None;
 
-    /// <summary>The time for which all heartbeats have been punctual, including the heartbeat in progress.</summary>
-    public TimeSpan SteadyFor =>
-        steadySince is { } since && Age?.TotalMilliseconds <= NodeRow.VanishedAfterMs ? time.GetElapsedTime(since) : TimeSpan.Zero;
+    /// <inheritdoc cref="NodeReport.MayJoin"/>
+    public bool MayJoin { get => mayJoin; set => mayJoin = value; }
+
+    /// <summary>The fault that keeps this node from joining, with its remedy, or null. The heartbeats publish it.</summary>
+    public string? Obstacle { get; set; }
+
+    /// <summary>Describes another process that waits for this node's id. Null if there is none.</summary>
+    public string? RivalProblem =>
+        rival is { ChangedAt: { } at } seen && time.GetElapsedTime(at).TotalMilliseconds < NodeRow.VanishedAfterMs ? NodeIdCheck.DescribeRival(seen.Row) : null;
 
     /// <summary>The rows last read from the store, with their current ages. Empty before the first heartbeat completes.</summary>
-    public IReadOnlyList<NodeRow> Rows
-    {
-        get
-        {
-            var known = rows;
-            var since = Age;
-            return since is not { } elapsed
-                ? known
-                : [.. known.Select(row => row with { AgeMs = row.AgeMs + (long)elapsed.TotalMilliseconds, ReadMs = (long)elapsed.TotalMilliseconds })];
-        }
-    }
+    public IReadOnlyList<NodeRow> Rows => watch.Rows;
 
     /// <summary>The time since the last successful heartbeat, or null if none has succeeded.</summary>
-    public TimeSpan? Age => rowsAt is { } at ? time.GetElapsedTime(at) : null;
+    public TimeSpan? Age => watch.Age;
+
+    /// <inheritdoc cref="ClockWatch.Warning"/>
+    public string? ClockWarning => clock.Warning;
 
     /// <summary>The reason why the last heartbeat failed, or null if it succeeded.</summary>
     public string? StoreFailure => storeFailure;
@@ -130,7 +140,7 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
         // A heartbeat in progress may have read the rows before the new row was written, so wait for up to two heartbeats.
         for (var attempt = 0; attempt < 2 && !IsKnown(fingerprint); attempt++)
         {
-            var next = Volatile.Read(ref heartbeatDone).Task;
+            var next = RowsRead.Next;
             Wake();
             await next.WaitAsync(cancellation).ConfigureAwait(false);
         }
@@ -139,6 +149,21 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
         if (untrusted.Count < MaxUntrusted && untrusted.TryAdd(fingerprint, default))
             logger.StrangerRefused(fingerprint);
         return false;
+    }
+
+    /// <inheritdoc cref="HeartbeatWatch.HasSeenSilence"/>
+    public bool HasSeenSilence(NodeRow row, TimeSpan limit) => watch.HasSeenSilence(row, limit);
+
+    /// <inheritdoc cref="HeartbeatWatch.HasSeenVanish"/>
+    public bool HasSeenVanish(NodeRow row) => watch.HasSeenVanish(row);
+
+    /// <summary>Publishes that the present incarnation has ended, so that the other members need not wait for failure detection.</summary>
+    public void EndIncarnation()
+    {
+        MayJoin = false;
+        Obstacle = null;
+        Member = MemberEntry.None;
+        Wake();
     }
 
     /// <summary>Sets the node's state and triggers an early heartbeat.</summary>
@@ -156,7 +181,7 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
     }
 
     /// <summary>Triggers an early heartbeat, for callers that expect a change in the store.</summary>
-    public void Wake() => Volatile.Read(ref wake).TrySetResult();
+    public void Wake() => wake.Raise();
 
     /// <summary>
     /// Declares a node down in the store, which then rejects its checkpoints. A node that froze during a commit keeps the locks on its
@@ -218,11 +243,9 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
     }
 
     private bool IsKnown(string fingerprint) => Member.Certificate == fingerprint
-        || rows.Any(row =>
+        || Rows.Any(row =>
             row.Entry.Member.Certificate == fingerprint && row.Entry.Member.Protocol == MemberEntry.CurrentProtocol && row.IsExpected
-            && row.AgeMs <= KnownForMs);
-
-    private static TaskCompletionSource NewWake() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+            && row.SilentMs <= KnownForMs);
 
     private async Task StopAsync()
     {
@@ -235,14 +258,13 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
     {
         while (!stopping.IsCancellationRequested)
         {
-            var next = NewWake();
-            Volatile.Write(ref wake, next);
+            var next = wake.Next;
             try
             {
                 await HeartbeatAsync(stopping.Token).ConfigureAwait(false);
                 // Linger briefly, so that simultaneous events are written together.
-                if (await Task.WhenAny(next.Task, Task.Delay(TimerAlignment.Until(Interval, time), time, stopping.Token))
-                    .ConfigureAwait(false) == next.Task)
+                if (await Task.WhenAny(next, Task.Delay(TimerAlignment.Until(Interval, time), time, stopping.Token))
+                    .ConfigureAwait(false) == next)
                     await Task.Delay(Linger, time, stopping.Token).ConfigureAwait(false);
             }
             catch (OperationCanceledException)
@@ -271,14 +293,21 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
                 reading.Shards, meter.Read(reading), reading.ConfigurationVersion)
             {
                 Member = Member,
+                Report = new NodeReport(identity.Machine, Obstacle ?? "", MayJoin, clock.AheadSeconds),
             };
-            var sent = time.GetTimestamp();
-            var fetched = await Store.RegisterAsync(entry, cancellation).ConfigureAwait(false);
-            var silence = rowsAt is { } last ? time.GetElapsedTime(last) : (TimeSpan?)null;
-            rows = fetched;
-            rowsAt = sent;
+            var (sentAt, sent) = (time.GetTimestamp(), time.GetUtcNow());
+            var stored = await Store.RegisterAsync(entry, cancellation).ConfigureAwait(false);
+            var silence = Age;
+            watch.Add(stored, sentAt);
             storeFailure = null;
-            ReportJoin(fetched, silence);
+            var fetched = Rows;
+            if (fetched.FirstOrDefault(row => row.Entry.Session == session && row.Entry.State != NodeState.Down) is { } own)
+            {
+                clock.Add(sent, own.SeenMs);
+                ReportJoin(own.Entry, silence);
+                WatchRival(own);
+            }
+
             await CheckDismissalAsync(fetched, cancellation).ConfigureAwait(false);
             await ReportVanishedAsync(fetched, cancellation).ConfigureAwait(false);
             await FlushAsync(cancellation).ConfigureAwait(false);
@@ -287,7 +316,7 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
         }
         catch (StoreUnavailableException failure)
         {
-            steadySince = null;
+            watch.Interrupt();
             storeFailure = failure.Message;
             logger.HeartbeatNotStored(failure.Message);
             return false;
@@ -295,18 +324,22 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
         finally
         {
             heartbeatLock.Release();
-            Interlocked.Exchange(ref heartbeatDone, NewWake()).TrySetResult();
+            RowsRead.Raise();
         }
     }
 
-    private void ReportJoin(IReadOnlyList<NodeRow> fetched, TimeSpan? silence)
+    // The message of a rival that has stopped stays in the store, so only a change counts.
+    private void WatchRival(NodeRow own)
+    {
+        if (own.Rival == rival?.Row.Rival) return;
+        var isNew = rival is not null && own.Rival.Length > 0;
+        rival = new SeenRival(own, isNew ? time.GetTimestamp() : null);
+    }
+
+    private void ReportJoin(NodeEntry own, TimeSpan? silence)
     {
         // Report a join on the first heartbeat, and on the first heartbeat after a gap in which other nodes saw this node vanish.
         var isBack = silence?.TotalMilliseconds > NodeRow.VanishedAfterMs;
-        if (isBack) steadySince = null;
-        steadySince ??= time.GetTimestamp();
-        var own = fetched.FirstOrDefault(row => row.Entry.Node == identity.Node)?.Entry;
-        if (own?.Session != session || own.State == NodeState.Down) return;
         if (silence is not null && !isBack) return;
         var detail = silence is { } gone
             ? $"rejoined after {gone.TotalSeconds:0} s without a heartbeat"
@@ -369,8 +402,8 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
     private async Task ReportVanishedAsync(IReadOnlyList<NodeRow> fetched, CancellationToken cancellation)
     {
         foreach (var row in fetched.Where(row => !row.IsVanished)) loggedVanished.Remove(row.Entry.Session);
-        var vanished = fetched.Where(row => row.IsVanished && !loggedVanished.Contains(row.Entry.Session)).ToList();
-        if (vanished.Count == 0 || SteadyFor.TotalMilliseconds < NodeRow.VanishedAfterMs) return;
+        var vanished = fetched.Where(row => HasSeenVanish(row) && !loggedVanished.Contains(row.Entry.Session)).ToList();
+        if (vanished.Count == 0) return;
         var reporter = fetched.FirstOrDefault(row => !row.IsVanished && row.Entry.State == NodeState.Running)?.Entry;
         if (reporter?.Node != identity.Node) return;
         var events = await Store.ReadEventsAsync(null, ClusterEvent.Kept, cancellation).ConfigureAwait(false);
@@ -404,35 +437,6 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
 
     private static string At(long ms) =>
         DateTimeOffset.FromUnixTimeMilliseconds(ms).ToString("yyyy-MM-dd HH:mm:ss'Z'", System.Globalization.CultureInfo.InvariantCulture);
-}
 
-/// <summary>Computes the record rate and CPU usage of the process from cumulative counters.</summary>
-internal sealed class LoadMeter(TimeProvider time)
-{
-    private long? at;
-    private double records;
-    private TimeSpan cpu;
-    private NodeLoad load;
-
-    public NodeLoad Read(NodeStats reading)
-    {
-        var now = time.GetTimestamp();
-        var used = Environment.CpuUsage.TotalTime;
-        var elapsed = at is { } last ? time.GetElapsedTime(last, now).TotalSeconds : 0;
-        if (at is null || elapsed >= 1)
-        {
-            load = elapsed > 0
-                ? load with
-                {
-                    RecordsPerSecond = Math.Max(0, (reading.RecordsApplied - records) / elapsed),
-                    CpuShare = Math.Clamp((used - cpu).TotalSeconds / elapsed / Environment.ProcessorCount, 0, 1),
-                }
-                : load;
-            at = now;
-            records = reading.RecordsApplied;
-            cpu = used;
-        }
-
-        return load = load with { CallsRunning = reading.CallsRunning, MemoryBytes = Environment.WorkingSet };
-    }
+    private sealed record SeenRival(NodeRow Row, long? ChangedAt);
 }

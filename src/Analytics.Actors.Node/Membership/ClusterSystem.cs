@@ -9,10 +9,12 @@ using Akka.Configuration;
 using Akka.Discovery;
 using Akka.Hosting;
 using Akka.Hosting.Logging;
+using Akka.Remote;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Node.LogEvents;
+using Analytics.Actors.Node.Membership.Peers;
 using Analytics.Actors.Node.Membership.Questions;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -33,6 +35,8 @@ internal sealed record ClusterSystemSettings(
 {
     /// <summary>Receives the questions to the stations of this node's shards.</summary>
     public QuestionHandler Questions { get; init; } = (_, _) => { };
+
+    public ProbePort Probe { get; init; } = new PortProbe(Transport.Tls).RunAsync;
 }
 
 /// <summary>
@@ -43,6 +47,11 @@ internal sealed class ClusterSystem : IAsyncDisposable
 {
     public const string Name = "analytics";
     internal const string ShardRole = "shard";
+    public const string AddressLost = "this machine no longer has the address that the node has advertised";
+
+    /// <summary>The timeout for a query to the shard coordinator.</summary>
+    public static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(2);
+
     private const string Type = "shards";
     private static readonly TimeSpan StopRequestTimeout = TimeSpan.FromSeconds(1);
 
@@ -71,6 +80,21 @@ internal sealed class ClusterSystem : IAsyncDisposable
     /// <summary>A task that completes when the actor system terminates for any reason.</summary>
     public Task Terminated => system.WhenTerminated;
 
+    public IEnumerable<Member> OtherMembers => Cluster.State.Members.Where(member => member.UniqueAddress != Cluster.SelfUniqueAddress);
+
+    public ProbePort Probe => settings.Probe;
+
+    public bool HasLostAddress => settings.Transport.HasMovedFrom(Cluster.SelfAddress.Host);
+
+    /// <summary>Raised when a member joins, leaves or changes its status.</summary>
+    public Signal MembersChanged { get; } = new();
+
+    /// <summary>Raised when a member has been removed without a hand-off of its shards.</summary>
+    public Signal DownedMemberRemoved { get; } = new();
+
+    /// <summary>Raised when a connection to a member ends or cannot be opened.</summary>
+    public Signal Disconnected { get; } = new();
+
     public static string NameOf(UniqueAddress address) => string.Create(CultureInfo.InvariantCulture, $"{address.Address}#{address.Uid}");
 
     /// <summary>Returns the address in a name that <see cref="NameOf"/> has created.</summary>
@@ -96,8 +120,9 @@ internal sealed class ClusterSystem : IAsyncDisposable
         {
             var system = services.GetRequiredService<ActorSystem>();
             foreach (var hosted in services.GetServices<IHostedService>()) await hosted.StartAsync(CancellationToken.None).ConfigureAwait(false);
-            system.ActorOf(Props.Create(() => new MemberListener()));
-            return new ClusterSystem(services, system, application, settings);
+            var started = new ClusterSystem(services, system, application, settings);
+            system.ActorOf(Props.Create<MemberListener>(started));
+            return started;
         }
         catch
         {
@@ -218,6 +243,14 @@ internal sealed class ClusterSystem : IAsyncDisposable
     /// <summary>Returns the Akka address of the node that listens on a host and port.</summary>
     public Address At(string host, int port) => new(Cluster.SelfAddress.Protocol, Name, host, port);
 
+    /// <summary>Removes a member without waiting for the failure detector.</summary>
+    public void Remove(Member member)
+    {
+        Cluster.Down(member.Address);
+        // The leader removes a downed member only if it is also unreachable. The cluster concludes that from this event.
+        system.EventStream.Publish(new QuarantinedEvent(member.Address, member.UniqueAddress.Uid));
+    }
+
     /// <summary>Hands off all shards, leaves the cluster and terminates the actor system.</summary>
     public async Task LeaveAsync()
     {
@@ -257,13 +290,23 @@ internal sealed class ClusterSystem : IAsyncDisposable
         }
     }
 
-    /// <summary>Takes the scheduler out of its idle mode when any member, including this one, joins or leaves.</summary>
+    /// <summary>Raises the signals, and takes the scheduler out of its idle mode when any member, including this one, joins or leaves.</summary>
     private sealed class MemberListener : ReceiveActor
     {
-        public MemberListener()
+        public MemberListener(ClusterSystem owner)
         {
-            Receive<ClusterEvent.IMemberEvent>(_ => ((ClusterScheduler)Context.System.Scheduler).IsAlone = false);
-            Cluster.Get(Context.System).Subscribe(Self, ClusterEvent.SubscriptionInitialStateMode.InitialStateAsEvents, typeof(ClusterEvent.IMemberEvent));
+            Receive<ClusterEvent.IMemberEvent>(change =>
+            {
+                ((ClusterScheduler)Context.System.Scheduler).IsAlone = false;
+                owner.MembersChanged.Raise();
+                if (change is ClusterEvent.MemberRemoved { PreviousStatus: MemberStatus.Down }) owner.DownedMemberRemoved.Raise();
+            });
+            Receive<DisassociatedEvent>(ended =>
+            {
+                if (owner.OtherMembers.Any(member => member.Address == ended.RemoteAddress)) owner.Disconnected.Raise();
+            });
+            owner.Cluster.Subscribe(Self, ClusterEvent.SubscriptionInitialStateMode.InitialStateAsEvents, typeof(ClusterEvent.IMemberEvent));
+            Context.System.EventStream.Subscribe(Self, typeof(DisassociatedEvent));
         }
     }
 

@@ -1,11 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
-using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
-using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Remote.Transport;
-using Analytics.Actors.Node.Configuration;
 
 namespace Analytics.Actors.Node.Membership;
 
@@ -37,7 +34,7 @@ internal sealed class NodeTransport : Transport
         handshakeTimeout = config.GetTimeSpan("tls-handshake-timeout");
         MaximumPayloadBytes = own.PayloadMax;
         listener = Bind(own.Host, own.Port);
-        address = new Address(SchemeIdentifier, system.Name, own.PublicHost, ((IPEndPoint)listener.LocalEndpoint).Port);
+        address = new Address(SchemeIdentifier, system.Name, own.FindPublicHost(), ((IPEndPoint)listener.LocalEndpoint).Port);
     }
 
     public static string Hocon { get; } = $$"""
@@ -121,7 +118,7 @@ internal sealed class NodeTransport : Transport
         {
             if (Interlocked.Increment(ref handshakes) > HandshakesMax) throw new IOException("Too many concurrent TLS handshakes.");
             var from = (IPEndPoint)socket.RemoteEndPoint!;
-            var stream = await own.Tls.AcceptAsync(socket, limit.Token).ConfigureAwait(false);
+            if (await own.Tls.AcceptAsync(socket, limit.Token).ConfigureAwait(false) is not { } stream) return;
             var link = Link(stream, new Address(SchemeIdentifier, System.Name, from.Address.ToString(), from.Port));
             (await associations.ConfigureAwait(false)).Notify(new InboundAssociation(link));
         }
@@ -144,43 +141,4 @@ internal sealed class NodeTransport : Transport
     }
 
     private NodeLink Link(Stream stream, Address remote) => new(stream, own.PayloadMax, address, remote, time, stopping.Token);
-}
-
-/// <summary>Passes the transport the values that Akka's configuration cannot hold.</summary>
-/// <param name="host">The address to listen on.</param>
-/// <param name="publicHost">The address that is advertised to other nodes.</param>
-/// <param name="port">The preferred port. If it is in use, any free port is taken.</param>
-/// <param name="recordBytesMax">The maximum record size, which also bounds messages between shards.</param>
-/// <param name="isTrustedAsync">Returns whether the certificate with a given fingerprint belongs to a node of the cluster.</param>
-internal sealed class TransportSetup(
-    string host, string publicHost, int port, X509Certificate2 certificate, int recordBytesMax, Func<string, CancellationToken, Task<bool>> isTrustedAsync)
-        : Setup
-{
-    /// <summary>All IPv4 and IPv6 addresses of the machine.</summary>
-    public const string AnyAddress = "*";
-
-    /// <summary>Applies the node's options. By default, the node advertises its address on the network that leads to the database and the brokers.</summary>
-    public static TransportSetup Of(NodeOptions options, Func<string, CancellationToken, Task<bool>> isTrustedAsync)
-    {
-        // All nodes that share a SQLite file run on one machine.
-        var isAlone = options.Store.Url is null;
-        var host = options.Cluster.Host ?? (isAlone ? "127.0.0.1" : AnyAddress);
-        var publicHost = options.Cluster.Host
-            ?? (isAlone ? host : NodeRoles.HostOf(options.Advertise) ?? LocalAddress.Toward([.. options.Store.Hosts, .. options.Kafka.Hosts]));
-        var certificate = options.Cluster is { Certificate: { } file, Key: { } key } ? NodeCertificate.Load(file, key) : NodeCertificate.Create(options.NodeId);
-        return new TransportSetup(host, publicHost, options.Cluster.Port, certificate, options.MaxRecordBytes, isTrustedAsync);
-    }
-
-    public string Host => host;
-
-    public string PublicHost => publicHost;
-
-    public int Port => port;
-
-    public X509Certificate2 Certificate { get; } = certificate;
-
-    /// <summary>The maximum size of an Akka message, including Akka's envelope.</summary>
-    public int PayloadMax => recordBytesMax + (64 << 10);
-
-    public NodeTls Tls { get; } = new(certificate, isTrustedAsync);
 }

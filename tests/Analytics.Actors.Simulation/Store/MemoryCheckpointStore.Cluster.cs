@@ -43,6 +43,17 @@ partial class MemoryCheckpointStore
         }
     }
 
+    public ValueTask NoteRivalAsync(string node, string rival, CancellationToken cancellation)
+    {
+        cancellation.ThrowIfCancellationRequested();
+        lock (gate)
+        {
+            RequireOpen();
+            if (nodes.TryGetValue(node, out var stored)) stored.Rival = rival;
+            return ValueTask.CompletedTask;
+        }
+    }
+
     public ValueTask<IReadOnlyList<ShardOwnerRow>> ReadOwnersAsync(CancellationToken cancellation)
     {
         cancellation.ThrowIfCancellationRequested();
@@ -101,15 +112,14 @@ partial class MemoryCheckpointStore
         }
     }
 
-    public ValueTask<string> FoundAsync(string session, string cluster, CancellationToken cancellation)
+    public ValueTask<string> FoundAsync(string session, string cluster, IReadOnlyCollection<Heartbeat> dead, CancellationToken cancellation)
     {
         cancellation.ThrowIfCancellationRequested();
         lock (gate)
         {
             RequireOpen();
-            var isThere = founded.Length > 0
-                && Rows()
-                .Any(row => row.IsAlive && row.Entry.Session != session && (row.Entry.Member.Cluster == founded || row.Entry.Member.Address == founded));
+            var living = Rows().Where(row => row.IsExpected && row.Entry.Session != session && !dead.Contains(row.Heartbeat));
+            var isThere = founded.Length > 0 && living.Any(row => row.Entry.Member.Cluster == founded || row.Entry.Member.Address == founded);
             if (!isThere) (founded, lease) = (cluster, default);
             return ValueTask.FromResult(founded);
         }
@@ -121,8 +131,9 @@ partial class MemoryCheckpointStore
         lock (gate)
         {
             RequireOpen();
-            var isTaken = lease.Owner is { } owner && owner != member && lease.UntilMs >= NowMs
-                && Rows().Any(row => row.IsAlive && row.Entry.Member.Address == owner);
+            var isCurrent = lease.UntilMs >= NowMs && lease.UntilMs <= NowMs + duration.TotalMilliseconds;
+            var isTaken = lease.Owner is { } owner && owner != member && isCurrent
+                && Rows().Any(row => row.IsExpected && row.Entry.Member.Address == owner);
             if (isTaken || nodes.Values.Any(node => node.Removed == member)) return ValueTask.FromResult(false);
             lease = (member, NowMs + (long)duration.TotalMilliseconds);
             return ValueTask.FromResult(true);
@@ -140,14 +151,15 @@ partial class MemoryCheckpointStore
         }
     }
 
-    public ValueTask NoteRemovedAsync(IReadOnlyList<string> members, CancellationToken cancellation)
+    public ValueTask<bool> NoteRemovedAsync(string by, IReadOnlyList<string> members, CancellationToken cancellation)
     {
         cancellation.ThrowIfCancellationRequested();
         lock (gate)
         {
             RequireOpen();
+            if (nodes.Values.Any(node => node.Removed == by)) return ValueTask.FromResult(false);
             foreach (var node in nodes.Values.Where(node => members.Contains(node.Entry.Member.Address))) node.Removed = node.Entry.Member.Address;
-            return ValueTask.CompletedTask;
+            return ValueTask.FromResult(true);
         }
     }
 
@@ -159,7 +171,8 @@ partial class MemoryCheckpointStore
         bool IsAlike(NumberedEvent other) => other.Event.IsCommand == happened.IsCommand;
     }
 
-    private IReadOnlyList<NodeRow> Rows() => [.. nodes.Values.Select(node => new NodeRow(node.Entry, Math.Max(0, NowMs - node.SeenMs), node.Removed))];
+    private IReadOnlyList<NodeRow> Rows() =>
+        [.. nodes.Values.Select(node => new NodeRow(node.Entry, Math.Max(0, NowMs - node.SeenMs), node.Removed) { SeenMs = node.SeenMs, Rival = node.Rival })];
 
     /// <summary>A node's row, and the sessions that another process with the same node ID has superseded.</summary>
     private sealed class StoredNode
@@ -168,5 +181,6 @@ partial class MemoryCheckpointStore
         public HashSet<string> Superseded { get; } = new(StringComparer.Ordinal);
         public long SeenMs { get; set; }
         public string Removed { get; set; } = "";
+        public string Rival { get; set; } = "";
     }
 }

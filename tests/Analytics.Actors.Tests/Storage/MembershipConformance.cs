@@ -24,9 +24,9 @@ public abstract partial class CheckpointStoreConformance
         foreach (var node in nodes) await Join(node, Member(node, ""));
         var others = await Task.WhenAll(nodes.Select(_ => OpenAsync()));
         var found = await Task.WhenAll(
-            nodes.Zip(others).Select(pair => Task.Run(async () => await ((IClusterStore)pair.Second).FoundAsync(pair.First, pair.First + "1", default))));
+            nodes.Zip(others).Select(pair => Task.Run(async () => await ((IClusterStore)pair.Second).FoundAsync(pair.First, pair.First + "1", [], default))));
         found.Distinct().Count().ShouldBe(1);
-        (await Cluster.FoundAsync("a", "a2", default)).ShouldBe(found[0] == "a1" ? "a2" : found[0],
+        (await Cluster.FoundAsync("a", "a2", [], default)).ShouldBe(found[0] == "a1" ? "a2" : found[0],
             "its founder alone may found it anew while nobody is in it");
     }
 
@@ -34,17 +34,42 @@ public abstract partial class CheckpointStoreConformance
     public async Task A_cluster_exists_as_long_as_it_has_a_live_member()
     {
         await Join("a", Member("a", ""));
-        (await Cluster.FoundAsync("a", "a1", default)).ShouldBe("a1");
+        (await Cluster.FoundAsync("a", "a1", [], default)).ShouldBe("a1");
         await Join("b", Member("b", "a1"));
         await Join("a", Member("a", "a1"), NodeState.Left);
-        (await Cluster.FoundAsync("c", "c1", default)).ShouldBe("a1");
-        (await Cluster.FoundAsync("a", "a2", default)).ShouldBe("a1");
-        await AgeNodesAsync(NodeRow.VanishedAfterMs + 1_000);
-        (await Cluster.FoundAsync("c", "c1", default)).ShouldBe("c1");
+        (await Cluster.FoundAsync("c", "c1", [], default)).ShouldBe("a1");
+        (await Cluster.FoundAsync("a", "a2", [], default)).ShouldBe("a1");
+        var last = (await Cluster.ReadNodesAsync(default)).Single(row => row.Entry.Node == "b").Heartbeat;
+        (await Cluster.FoundAsync("c", "c1", [last with { SeenMs = last.SeenMs - 1 }], default)).ShouldBe("a1", "b has sent another heartbeat");
+        (await Cluster.FoundAsync("c", "c1", [last], default)).ShouldBe("c1");
     }
 
     [Fact]
-    public async Task A_member_holds_the_lease_until_it_releases_the_lease_or_vanishes()
+    public async Task A_step_of_the_stores_clock_does_not_end_a_cluster()
+    {
+        await Join("a", Member("a", "a1"));
+        await Cluster.FoundAsync("a", "a1", [], default);
+        await AgeNodesAsync(300_000);
+        (await Cluster.FoundAsync("b", "b1", [], default)).ShouldBe("a1");
+    }
+
+    [Fact]
+    public async Task A_report_belongs_to_the_process_that_has_the_row()
+    {
+        var report = new NodeReport("fd18::11", "Cannot reach \"b\" \0 at ü.", MayJoin: true, ClockAheadSeconds: -180);
+        (await Cluster.RegisterAsync(Node("a", "first") with { Report = report }, default)).Single().Entry.Report.ShouldBe(report);
+        await Cluster.NoteRivalAsync("a", "a clone", default);
+        await RestartAsync();
+        var row = (await Cluster.ReadNodesAsync(default)).Single();
+        (row.Entry.Report, row.Rival).ShouldBe((report, "a clone"));
+
+        var next = NodeReport.None with { Machine = "10.0.0.2" };
+        await Cluster.RegisterAsync(Node("a", "second") with { Report = next }, default);
+        (await Cluster.RegisterAsync(Node("a", "first") with { Report = report }, default)).Single().Entry.Report.ShouldBe(next);
+    }
+
+    [Fact]
+    public async Task A_member_holds_the_lease_until_it_releases_the_lease_or_leaves()
     {
         await Join("a", Member("a", "a1"));
         await Join("b", Member("b", "a1"));
@@ -55,9 +80,18 @@ public abstract partial class CheckpointStoreConformance
         (await Cluster.LeaseAsync("b1", Lease, default)).ShouldBeFalse();
         await Cluster.ReleaseLeaseAsync("a1", default);
         (await Cluster.LeaseAsync("b1", Lease, default)).ShouldBeTrue();
-        await AgeNodesAsync(NodeRow.VanishedAfterMs + 1_000);
-        await Join("a", Member("a", "a1"));
+        await Join("b", Member("b", "a1"), NodeState.Left);
         (await Cluster.LeaseAsync("a1", Lease, default)).ShouldBeTrue("who has it is gone");
+    }
+
+    [Fact]
+    public async Task A_lease_that_ends_too_far_in_the_future_is_free()
+    {
+        await Join("a", Member("a", "a1"));
+        await Join("b", Member("b", "a1"));
+        // The store has the same row after its clock was set back by an hour.
+        (await Cluster.LeaseAsync("a1", Lease + TimeSpan.FromHours(1), default)).ShouldBeTrue();
+        (await Cluster.LeaseAsync("b1", Lease, default)).ShouldBeTrue();
     }
 
     [Fact]
@@ -65,7 +99,8 @@ public abstract partial class CheckpointStoreConformance
     {
         await Join("a", Member("a", "a1"));
         await Join("b", Member("b", "a1"));
-        await Cluster.NoteRemovedAsync(["b1", "nobody"], default);
+        (await Cluster.NoteRemovedAsync("a1", ["b1", "nobody"], default)).ShouldBeTrue();
+        (await Cluster.NoteRemovedAsync("b1", ["a1"], default)).ShouldBeFalse("a removed member removes no other member");
         (await Cluster.LeaseAsync("b1", Lease, default)).ShouldBeFalse();
         (await Cluster.LeaseAsync("a1", Lease, default)).ShouldBeTrue();
         (await Cluster.ReadNodesAsync(default)).Select(row => row.Removed).ShouldBe(["", "b1"]);

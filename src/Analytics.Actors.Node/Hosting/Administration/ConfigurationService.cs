@@ -140,7 +140,8 @@ internal sealed class ConfigurationService(NodeContext node, NodeConnections con
     public async Task<IReadOnlyList<NodeVersion>> NodesAsync(CancellationToken cancellation)
     {
         List<NodeVersion> nodes = [new(node.Options.NodeId, watcher.RunningVersion)];
-        var rows = await store.ReadNodesAsync(cancellation).ConfigureAwait(false);
+        await connections.Registrar.RefreshAsync(cancellation).ConfigureAwait(false);
+        var rows = connections.Registrar.Rows;
         nodes.AddRange(rows.Where(row => row.Entry.Node != node.Options.NodeId && !row.IsVanished && row.Entry.State is NodeState.Starting or NodeState.Running)
             .Select(row => new NodeVersion(row.Entry.Node, row.Entry.ConfigurationVersion)));
         return nodes;

@@ -114,9 +114,7 @@ internal sealed class BrokerGuard(NodeContext context, ClusterRegistrar registra
         var others = registrar.Rows.Where(row => row.IsExpected && !Agrees(row.Entry)).ToList();
         var hasStartedNode = others.Exists(row => row.IsAlive && row.Entry.State != NodeState.Starting);
         othersAliveSince = hasStartedNode ? othersAliveSince ?? time.GetTimestamp() : null;
-        // After an outage of the database, all heartbeats are old.
-        var mayJudgeSilence = registrar.SteadyFor.TotalMilliseconds >= NodeRow.VanishedAfterMs;
-        return [.. others.Where(row => row.IsAlive || !mayJudgeSilence).Select(row => row.Entry.Node)];
+        return [.. others.Where(row => !registrar.HasSeenVanish(row)).Select(row => row.Entry.Node)];
 
         // A started node uses the store's brokers, whatever it had found at first.
         bool Agrees(NodeEntry node) => node.State == NodeState.Starting && agreeing.Contains(node.Session);

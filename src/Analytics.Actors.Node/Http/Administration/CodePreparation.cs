@@ -43,7 +43,7 @@ internal sealed class CodePreparation(IClusterAccess node, NodePeers peers, Depl
             ["archive"] = candidate.Code.Archive,
             ["restored"] = new JsonObject(candidate.Code.Restored.Select(module => KeyValuePair.Create(module.Key, (JsonNode?)module.Value.Archive))),
         };
-        var nodes = await ShardNodes.FindAsync(node, peers, deployments.Store, cancellation);
+        var nodes = await ShardNodes.FindAsync(node, peers, cancellation);
         var responses = await nodes.AskAsync(
             Route, _ => body,
             async _ => CodeReports.ToJson(await deployments.PrepareAsync(candidate.Current.Number, candidate.Text, candidate.Code, cancellation)),

@@ -22,7 +22,7 @@ internal sealed class NodeRehearsals(IClusterAccess node, NodePeers peers, Deplo
     /// <returns>The code that a node cannot load, and the comparison.</returns>
     public async Task<(IReadOnlyList<PlannedChange> Refused, RehearsalReport Report)> RunAsync(Candidate candidate, string by, CancellationToken cancellation)
     {
-        var nodes = await ShardNodes.FindAsync(node, peers, deployments.Store, cancellation);
+        var nodes = await ShardNodes.FindAsync(node, peers, cancellation);
         List<string> owners = [];
         for (var shard = 0; shard < node.Options.Shards && nodes.Running.Count > 0; shard++)
         {

@@ -73,6 +73,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
                 + "disk failure can lose them, while the input is still available. Add replicas with kafka-reassign-partitions.sh.");
         notes.AddRange(node.Pipeline.Deployment.Notices.Select(notice => notice.Text));
         if (conditions.StoreWarning is { } storeWarning) notes.Add(storeWarning);
+        notes.AddRange(conditions.MachineWarnings);
         notes.AddRange([.. node.Observer.Splits.Warnings(), .. isExplained ? [] : view.SlowModules]);
         if (store != Failing && admin.Admin is { } services) notes.AddRange(await services.FailedCallReport.NotesAsync().ConfigureAwait(false));
         var issues = node.Observer.Issues.Recent();
@@ -109,8 +110,10 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         }
 
         if (!isStarting) minor.AddRange(IdleShards(isExplained ? [] : view.Shards));
-        if (!isStarting && !node.IsStopping && !isExplained && conditions.MembershipProblem is { } membership)
-            minor.Add($"The node is not a cluster member: {membership}");
+        // A starting node is expected to be no member yet, unless something keeps it out.
+        var membership = isStarting ? conditions.JoinObstacle : conditions.MembershipProblem;
+        if (membership is not null && !node.IsStopping && !isExplained) minor.Add($"The node is not a cluster member: {membership}");
+        if (conditions.IdConflict is { } conflict) minor.Add(conflict);
         if (conditions.StandbyReason is { } standby) minor.Add(standby);
         if (!isExplained && conditions.ConfigurationProblem is { } configuration) minor.Add(configuration);
         if (!isExplained && !node.IsStopping) minor.AddRange([.. conditions.HistoryProblems, .. node.Observer.Metrics.Notifications.Problems]);

@@ -131,6 +131,7 @@ internal static class OverviewApi
         ["reachable"] = member?.IsReachable,
         ["leader"] = member?.IsLeader,
         ["oldest"] = member?.IsOldest,
+        ["problem"] = row.IsGone || row.Entry.Report.Problem.Length == 0 ? null : row.Entry.Report.Problem,
     };
 
     /// <summary>Returns the events after the requested number, or else the newest events, sorted by number.</summary>

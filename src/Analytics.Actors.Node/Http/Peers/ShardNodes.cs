@@ -1,14 +1,14 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Node.Hosting;
-using Analytics.Actors.Storage;
+using Analytics.Actors.Node.Membership;
 using Microsoft.AspNetCore.Http;
 
 namespace Analytics.Actors.Node.Http.Peers;
 
 /// <summary>Sends a long request to every running node with the role <c>shard</c>. Only a node without a heartbeat may stay silent.</summary>
 /// <param name="own">This node, or null if it lacks the role.</param>
-internal sealed class ShardNodes(string? own, List<NodeRow> others, NodePeers peers, CheckpointStore store)
+internal sealed class ShardNodes(string? own, List<NodeRow> others, NodePeers peers, ClusterRegistrar registrar)
 {
     // The heartbeat of a node that has died expires within this time.
     private static readonly TimeSpan HeartbeatLimit = TimeSpan.FromMilliseconds(NodeRow.VanishedAfterMs + 2_000);
@@ -19,11 +19,11 @@ internal sealed class ShardNodes(string? own, List<NodeRow> others, NodePeers pe
 
     public List<string> Running => [.. others.Where(IsRunning).Select(row => row.Entry.Node).Prepend(own).OfType<string>()];
 
-    public static async Task<ShardNodes> FindAsync(IClusterAccess node, NodePeers peers, CheckpointStore store, CancellationToken cancellation)
+    public static async Task<ShardNodes> FindAsync(IClusterAccess node, NodePeers peers, CancellationToken cancellation)
     {
         await node.Cluster!.RefreshAsync(cancellation);
         var others = peers.Rows.Where(row => row.IsExpected && row.Entry.Node != node.Options.NodeId && row.Entry.Roles.Contains("shard"));
-        return new ShardNodes(node.Options.Roles.Shard ? node.Options.NodeId : null, [.. others], peers, store);
+        return new ShardNodes(node.Options.Roles.Shard ? node.Options.NodeId : null, [.. others], peers, node.Cluster);
     }
 
     /// <summary>Returns the responses of the nodes that are still running.</summary>
@@ -48,7 +48,8 @@ internal sealed class ShardNodes(string? own, List<NodeRow> others, NodePeers pe
                 if (await Task.WhenAny(request, pause) == request && await request is { Status: not StatusCodes.Status503ServiceUnavailable } response)
                     return response;
                 await pause;
-                if (!(await store.ReadNodesAsync(cancellation)).Any(row => IsRunning(row) && row.Entry.Session == other.Session)) return null;
+                await registrar.RefreshAsync(cancellation);
+                if (!registrar.Rows.Any(row => IsRunning(row) && row.Entry.Session == other.Session)) return null;
             }
 
             const string Silent = "the node is running, but did not respond. Check that this node can reach its HTTP API, and try again";

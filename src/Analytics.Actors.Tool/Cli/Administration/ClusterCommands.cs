@@ -193,6 +193,7 @@ internal sealed class ClusterCommands(CliContext context)
         Text(node["state"]) == "vanished" && status is Unreachable or "healthy"
             ? $"No heartbeat for {Span(Number(node["age_seconds"]))}. Check that the node is running and can reach its database. "
                 + $"If it will not return, run \"analytics cluster down {Text(node["node"])}\"."
+        : status == Unreachable && node["problem"] is { } problem ? Text(problem)
         : IsUnreachable(node) ? $"Other nodes cannot reach this node at {node["member_address"]}." : null;
 
     private static string WithNodes(IEnumerable<string> nodes, string text) => $"{string.Join(", ", nodes.Distinct())}: {text}";

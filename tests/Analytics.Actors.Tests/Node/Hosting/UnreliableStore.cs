@@ -47,8 +47,8 @@ internal sealed class UnreliableStore(IClusterStore inner) : IClusterStore
     public ValueTask<IReadOnlyList<NumberedEvent>> ReadEventsAsync(long? after, int limit, CancellationToken cancellation) =>
         Try(() => inner.ReadEventsAsync(after, limit, cancellation));
 
-    public ValueTask<string> FoundAsync(string session, string cluster, CancellationToken cancellation) =>
-        Try(() => inner.FoundAsync(session, cluster, cancellation));
+    public ValueTask<string> FoundAsync(string session, string cluster, IReadOnlyCollection<Heartbeat> dead, CancellationToken cancellation) =>
+        Try(() => inner.FoundAsync(session, cluster, dead, cancellation));
 
     public async ValueTask<bool> LeaseAsync(string member, TimeSpan duration, CancellationToken cancellation)
     {
@@ -67,8 +67,10 @@ internal sealed class UnreliableStore(IClusterStore inner) : IClusterStore
 
     public ValueTask ReleaseLeaseAsync(string member, CancellationToken cancellation) => Try(() => inner.ReleaseLeaseAsync(member, cancellation));
 
-    public ValueTask NoteRemovedAsync(IReadOnlyList<string> members, CancellationToken cancellation) =>
-        Try(() => inner.NoteRemovedAsync(members, cancellation));
+    public ValueTask<bool> NoteRemovedAsync(string by, IReadOnlyList<string> members, CancellationToken cancellation) =>
+        Try(() => inner.NoteRemovedAsync(by, members, cancellation));
+
+    public ValueTask NoteRivalAsync(string node, string rival, CancellationToken cancellation) => Try(() => inner.NoteRivalAsync(node, rival, cancellation));
 
     private T Try<T>(Func<T> operation) => IsUnavailable ? throw new StoreUnavailableException("away") : operation();
 }

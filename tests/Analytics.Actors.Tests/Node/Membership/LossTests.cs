@@ -30,6 +30,8 @@ public class LossTests
         // Without the lease, the first node cannot remove the second one, and no node can join until that removal.
         one.Store.LeaseStall = new TaskCompletionSource().Task;
         await two.CrashAsync();
+        // A node asks to join only when it has reached all members with recent heartbeats.
+        await members.AdvanceAsync(TimeSpan.FromSeconds(8));
         var isAsked = one.WaitForJoinAsync();
         var starting = members.StartAsync("three");
         await isAsked;
@@ -139,11 +141,12 @@ public class LossTests
         var before = members.Events.All.Count;
         var silence = new TaskCompletionSource();
         one.Store.LeaseStall = silence.Task;
-        two.Abort();
+        await two.CrashAsync();
         await one.Store.LeasesAbandoned.WaitUntil(given => given.Count > 0);
         one.Store.LeaseStall = Task.CompletedTask;
         silence.SetResult();
-        await members.RecoverAsync(members.AwaitShared(before + Members.Shards / 2, "one", "two"));
+        await members.AdvanceAsync(TimeSpan.FromSeconds(8));
+        await members.AwaitShared(before + Members.Shards / 2, "one");
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
@@ -8,6 +9,7 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Node.Membership;
+using Analytics.Actors.Node.Membership.Peers;
 using Analytics.Actors.Simulation;
 using Analytics.Actors.Tests.Kafka;
 using Analytics.Actors.Tests.Node.Hosting;
@@ -29,15 +31,18 @@ internal sealed class Members : IAsyncDisposable
     public const int Shards = 8;
 
     private readonly PausedClock clock = new();
-    private readonly List<Member> members = [];
+    private volatile List<Member> members = [];
 
     public Members()
     {
-        Database = new MemoryCheckpointStore("00c0ffee0000", () => clock.GetUtcNow().ToUnixTimeMilliseconds());
+        DatabaseClock = new ShiftedClock(clock);
+        Database = new MemoryCheckpointStore("00c0ffee0000", () => DatabaseClock.GetUtcNow().ToUnixTimeMilliseconds());
         _ = Database.OpenAsync("group", Shards, default).AsTask().Result;
     }
 
     public MemoryCheckpointStore Database { get; }
+
+    public ShiftedClock DatabaseClock { get; }
 
     public EventLog<ShardNotification> Events { get; } = new();
 
@@ -65,8 +70,11 @@ internal sealed class Members : IAsyncDisposable
         string node, bool isOwnSeed = false, string settings = "", X509Certificate2? certificate = null, string host = "127.0.0.1",
         Action<Member>? prepare = null)
     {
-        var member = new Member(node, Database, clock, Events, isOwnSeed, settings, certificate ?? NodeCertificate.Create(node), host);
-        members.Add(member);
+        var member = new Member(node, Database, clock, Events, isOwnSeed, settings, certificate ?? NodeCertificate.Create(node), host)
+        {
+            FindPeer = peer => members.Find(other => other.Fingerprint == peer.Certificate),
+        };
+        members = [.. members, member];
         prepare?.Invoke(member);
         member.Membership.Start();
         await member.Membership.Joined.EventuallyAsync().AsSetupAsync();
@@ -153,6 +161,7 @@ internal sealed class Member : IShardOwner, IAsyncDisposable
     private readonly ILoggerFactory logging;
     private readonly EventLog<TimeSpan> brokerChecks = new();
     private volatile ActorSystem? system;
+    private volatile bool isPoweredOff;
     private bool isDisposed;
 
     public Member(
@@ -162,6 +171,7 @@ internal sealed class Member : IShardOwner, IAsyncDisposable
         List<DnsEndPoint> seeds = [];
         this.node = node;
         this.events = events;
+        Fingerprint = NodeCertificate.Fingerprint(certificate);
         Store = new UnreliableStore(database);
         logging = LoggerFactory.Create(builder => builder.AddProvider(Log));
         var logger = logging.CreateLogger(node);
@@ -170,7 +180,7 @@ internal sealed class Member : IShardOwner, IAsyncDisposable
         Registrar.SetState(NodeState.Running);
         Registrar.Start();
         var settings = new ClusterSystemSettings(
-            new TransportSetup(TransportSetup.AnyAddress, host, 0, certificate, 16 << 20, Registrar.IsTrustedAsync), ["shard"], Members.Shards,
+            new TransportSetup(TransportSetup.AnyAddress, () => host, 0, certificate, 16 << 20, Registrar.IsTrustedAsync), ["shard"], Members.Shards,
             Waiting.Timeout, Store, logging,
             // This adapter lets a test drop messages between members.
             builder => builder.WithTestTimeouts().AddHocon($"akka.remote.nodes.applied-adapters = [trttl]\n{more}", HoconAddMode.Prepend).AddStartup((started, _) =>
@@ -181,11 +191,23 @@ internal sealed class Member : IShardOwner, IAsyncDisposable
                 return isFirst ? BeforeFirstJoin() : Task.CompletedTask;
             }),
             time);
+        var probe = settings.Probe;
+        settings = settings with { Probe = (peer, cancellation) => ProbeAsync(probe, peer, cancellation) };
         Membership = new ClusterMembership(settings, Registrar, seeds, CheckBrokers, logger);
         Membership.Attach(this);
     }
 
     public string Name => node;
+
+    public string Fingerprint { get; }
+
+    public required Func<MemberEntry, Member?> FindPeer { get; init; }
+
+    /// <summary>What this member's probes find at the ports of other nodes, in place of the real result.</summary>
+    public ConcurrentDictionary<string, PortState> Firewall { get; } = new();
+
+    /// <summary>The nodes that this member has probed, with the results.</summary>
+    public EventLog<(string Node, PortState State)> Probes { get; } = new();
 
     public UnreliableStore Store { get; }
     public ClusterRegistrar Registrar { get; }
@@ -259,12 +281,23 @@ internal sealed class Member : IShardOwner, IAsyncDisposable
     /// <summary>Terminates the actor system without notifying the other members.</summary>
     public void Abort() => ((ExtendedActorSystem)system!).Abort();
 
-    /// <summary>Ends the member as a crash of its process does.</summary>
-    public ValueTask CrashAsync()
+    /// <summary>Ends the member as a crash of its process does. Its port refuses connections.</summary>
+    public ValueTask KillAsync()
     {
+        Store.IsUnavailable = true;
         Abort();
         return DisposeAsync();
     }
+
+    /// <summary>Ends the member as a power loss does. Its port is silent.</summary>
+    public ValueTask CrashAsync()
+    {
+        isPoweredOff = true;
+        return KillAsync();
+    }
+
+    /// <summary>Makes this member probe all others, as it does when a connection ends.</summary>
+    public void LoseConnection() => Membership.Current!.Disconnected.Raise();
 
     /// <summary>Waits until one broker check has run from start to end. The start of the following check marks the end.</summary>
     public Task AwaitBrokerCheckAsync()
@@ -279,6 +312,16 @@ internal sealed class Member : IShardOwner, IAsyncDisposable
         await Membership.DisposeAsync();
         await Registrar.DisposeAsync();
         logging.Dispose();
+    }
+
+    private async Task<PortStatus> ProbeAsync(ProbePort probe, MemberEntry entry, CancellationToken cancellation)
+    {
+        var status = await probe(entry, cancellation);
+        if (FindPeer(entry) is not { } peer) return status;
+        if (peer.isPoweredOff) status = new PortStatus(PortState.Silent, "the host is off");
+        if (Firewall.TryGetValue(peer.Name, out var state)) status = new PortStatus(state, "a firewall is in the way");
+        Probes.Add((peer.Name, status.State));
+        return status;
     }
 
     private TimeSpan? CheckBrokers()

@@ -93,7 +93,7 @@ public class MembershipTests
         var founder = new NodeEntry("founder", "session", "", "1.2.3", ["shard"], NodeState.Starting, 0, 0, default,
             0) { Member = MemberEntry.None with { Address = "akka.tcp://analytics@127.0.0.1:1#1" } };
         await members.Database.RegisterAsync(founder, default);
-        await members.Database.FoundAsync(founder.Session, founder.Member.Address, default);
+        await members.Database.FoundAsync(founder.Session, founder.Member.Address, [], default);
         var starting = members.StartAsync("one", isOwnSeed: true);
         var one = members["one"];
         await one.Log.WaitFor("Joining the cluster of a node that is starting");

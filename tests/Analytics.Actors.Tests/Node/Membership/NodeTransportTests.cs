@@ -2,7 +2,9 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
+using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Node.Membership;
+using Analytics.Actors.Node.Membership.Peers;
 using Analytics.Actors.Tests.Node.Http.Access;
 
 namespace Analytics.Actors.Tests.Node.Membership;
@@ -49,9 +51,36 @@ public class NodeTransportTests
         failure.Message.ShouldContain("does not belong to any node of this cluster");
     }
 
-    /// <summary>A node of release 978e3610 requests this protocol if it mistakes the node for an earlier member at the same address.</summary>
     [Fact]
-    public async Task A_request_for_the_relay_protocol_is_declined_without_harm()
+    public async Task A_probe_tells_a_running_process_from_a_closed_port_without_a_trusted_certificate()
+    {
+        await using var members = new Members();
+        var one = await members.StartAsync("one");
+        var entry = one.Registrar.Member;
+        var probe = PortProbe.WithoutIdentity();
+
+        await Waiting.UntilAsync(async () => (await probe.RunAsync(entry, default)).IsOpen, () => Task.FromResult("the port is open"));
+        await Waiting.UntilAsync(
+            async () => await probe.RunAsync(entry with { Certificate = "other" }, default) == new PortStatus(PortState.Closed, "another process listens on this port"),
+            () => Task.FromResult("the port has another certificate"));
+        one.Log.Of("StrangerRefused").ShouldBeEmpty();
+
+        await one.KillAsync();
+        await Waiting.UntilAsync(async () => (await probe.RunAsync(entry, default)).State == PortState.Closed, () => Task.FromResult("the port is closed"));
+    }
+
+    [Fact]
+    [Trait("Tier", "Gate")]
+    public async Task A_frozen_process_is_silent_and_not_closed()
+    {
+        using var frozen = new TcpListener(IPAddress.Loopback, 0);
+        frozen.Start();
+        var entry = MemberEntry.None with { Address = $"akka.tcp://analytics@{frozen.LocalEndpoint}#1" };
+        (await PortProbe.WithoutIdentity().RunAsync(entry, default)).ShouldBe(new PortStatus(PortState.Silent, "the connection timed out after 3 s"));
+    }
+
+    [Fact]
+    public async Task A_request_for_an_unknown_protocol_is_declined_without_harm()
     {
         using var certificate = NodeCertificate.Create("two");
         await using var members = new Members();
@@ -61,13 +90,12 @@ public class NodeTransportTests
         {
             await connection.ConnectAsync(one.Address.Host, one.Address.Port!.Value);
             await using var stream = new SslStream(connection.GetStream(), false, (_, _, _, _) => true);
-            await stream.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
+            await Should.ThrowAsync<AuthenticationException>(() => stream.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
             {
                 TargetHost = "node",
                 ClientCertificateContext = SslStreamCertificateContext.Create(certificate, null, offline: true),
                 ApplicationProtocols = [new SslApplicationProtocol("analytics-relay")],
-            });
-            stream.NegotiatedApplicationProtocol.Protocol.IsEmpty.ShouldBeTrue();
+            }));
         }
 
         await members.AwaitShared("one", "two");

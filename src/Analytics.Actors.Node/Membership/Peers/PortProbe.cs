@@ -1,0 +1,52 @@
+using System.Net.Security;
+using System.Net.Sockets;
+using Analytics.Actors.Engine.Cluster;
+
+namespace Analytics.Actors.Node.Membership.Peers;
+
+/// <summary>
+/// Checks whether a node's process responds on its cluster port. After the TLS handshake, both sides send several packets of full size, because a
+/// tunnel can pass a handshake and drop everything larger. The packets contain only zeros, so the probing side needs no trusted certificate.
+/// </summary>
+internal sealed class PortProbe(NodeTls tls)
+{
+    public static readonly SslApplicationProtocol Protocol = new("analytics-probe");
+
+    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(3);
+
+    // More than a jumbo frame, and less than a socket's buffer, so that both sides can write before they read.
+    private const int ExchangedBytes = 10_000;
+
+    /// <summary>Creates a probe for a process that has no certificate as a cluster member.</summary>
+    public static PortProbe WithoutIdentity() => new(new NodeTls(NodeCertificate.Create("probe"), (_, _) => Task.FromResult(false)));
+
+    public static async Task ExchangeAsync(Stream stream, CancellationToken cancellation)
+    {
+        var bytes = new byte[ExchangedBytes];
+        await stream.WriteAsync(bytes, cancellation).ConfigureAwait(false);
+        await stream.ReadExactlyAsync(bytes, cancellation).ConfigureAwait(false);
+    }
+
+    /// <inheritdoc cref="ProbePort"/>
+    public async Task<PortStatus> RunAsync(MemberEntry peer, CancellationToken cancellation)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        limit.CancelAfter(Limit);
+        var timeout = $"the connection timed out after {Limit.TotalSeconds:0} s";
+        try
+        {
+            await using var stream = await tls.ConnectUntrustedAsync(ClusterSystem.AddressOf(peer.Address), [Protocol], limit.Token).ConfigureAwait(false);
+            if (NodeTls.FingerprintOf(stream) != peer.Certificate) return new PortStatus(PortState.Closed, "another process listens on this port");
+            timeout = "small packets arrive, but large packets do not (check the MTU)";
+            // A node of release 0.9 knows only the handshake.
+            if (stream.NegotiatedApplicationProtocol == Protocol) await ExchangeAsync(stream, limit.Token).ConfigureAwait(false);
+            return PortStatus.Open;
+        }
+        catch (Exception failure) when (NodeTls.IsConnectionError(failure))
+        {
+            cancellation.ThrowIfCancellationRequested();
+            var isRefused = failure is SocketException { SocketErrorCode: SocketError.ConnectionRefused };
+            return new PortStatus(isRefused ? PortState.Closed : PortState.Silent, limit.IsCancellationRequested ? timeout : ConnectionErrors.Describe(failure));
+        }
+    }
+}

@@ -1,0 +1,54 @@
+using Akka.Cluster;
+
+namespace Analytics.Actors.Node.Membership.Peers;
+
+/// <summary>Why a member is removed without the failure detector.</summary>
+internal enum RemovalCause
+{
+    None,
+
+    /// <summary>The member has given up its shards, or another member has downed it.</summary>
+    Down,
+
+    /// <summary>The row of the member's node names another incarnation or none.</summary>
+    Replaced,
+
+    PortClosed,
+
+    /// <summary>The member responds, but cannot make progress on its shards.</summary>
+    WithoutStore,
+}
+
+/// <summary>
+/// The facts about one other member, and the rule that decides from them. A wrong removal is safe because of the epoch fence. A member that is only slow
+/// has none of these facts against it, so the failure detector decides about it.
+/// </summary>
+internal sealed record RemovalRule
+{
+    public required MemberStatus Status { get; init; }
+
+    public bool IsReplaced { get; init; }
+
+    /// <inheritdoc cref="PortWatch.HasClosed"/>
+    public bool HasPortClosed { get; init; }
+
+    /// <summary>True if the ports of most members have closed. A firewall that rejects this node's connections looks the same.</summary>
+    public bool HaveMostPortsClosed { get; init; }
+
+    public bool HasMissedHeartbeat { get; init; }
+
+    public bool HasLostStore { get; init; }
+
+    /// <summary>True if a graceful leave explains the cause. The gossip about its end may still be on its way.</summary>
+    public bool MayHaveLeft => Status is MemberStatus.Leaving or MemberStatus.Exiting;
+
+    public RemovalCause Decide() => this switch
+    {
+        { Status: MemberStatus.Down } => RemovalCause.Down,
+        { IsReplaced: true } => RemovalCause.Replaced,
+        { HasPortClosed: true, HaveMostPortsClosed: false } => RemovalCause.PortClosed,
+        { HasPortClosed: true, HasMissedHeartbeat: true } => RemovalCause.PortClosed,
+        { HasLostStore: true, Status: MemberStatus.Up } => RemovalCause.WithoutStore,
+        _ => RemovalCause.None,
+    };
+}
