@@ -38,10 +38,10 @@ internal sealed class NodeConnections
             dependencies.Logging, dependencies.Akka, dependencies.MembershipTime, dependencies.Application?.Root) { Questions = questions };
         // Created after the certificates have been read, so that an unreadable certificate does not leave a Kafka client open.
         Lookup = new PositionLookup(context.Kafka, ShardSettings.PositionsGroupOf(options.Group), context.KafkaLog);
-        Brokers = new BrokerProbe(Lookup, $"{options.Group}.dead-letters", dependencies.Time);
+        Brokers = new BrokerProbe(Lookup, context.Kafka.Connections!, $"{options.Group}.dead-letters", dependencies.Time);
         Guard = new BrokerGuard(context, Registrar, Lookup);
         Claims = new ClaimWatch(context, store.StoreId, Registrar, Lookup);
-        Membership = new ClusterMembership(member, Registrar, options.Cluster.Seeds, () => isRunning() ? Brokers.SilentFor : null, logger);
+        Membership = new ClusterMembership(member, Registrar, options.Cluster.Seeds, () => isRunning() ? Brokers.UnusableFor : null, logger);
         context.Observer.ClusterListener = Registrar.Report;
         Activity = new ActivityArchive(observer.LastHour, dependencies.Store, Registrar.Session, dependencies.Time);
         Registrar.HeartbeatStored += () => _ = Activity.Save();

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Kafka;
+using Analytics.Actors.Kafka.Connections;
 using Analytics.Actors.Kafka.Identity;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting.Calls;
@@ -36,7 +37,7 @@ internal sealed class NodeContext
         Modules = new NodeModules(loader, Archives, dependencies, Logger);
         var kafkaLogger = dependencies.Logging.CreateLogger("Analytics.Actors.Kafka");
         KafkaLog = kafkaLogger.ForwardKafkaEntry;
-        Kafka = dependencies.Kafka with { Cluster = Cluster };
+        Kafka = dependencies.Kafka with { Cluster = Cluster, Connections = new ConnectionWatch(dependencies.MembershipTime) };
         OutputTopics = new OutputTopics(options.Group, Kafka, KafkaLog);
         MissingTopics = new MissingTopics(Observer, Logger, dependencies.Time);
     }

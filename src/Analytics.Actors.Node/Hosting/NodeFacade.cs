@@ -80,6 +80,7 @@ internal sealed class NodeFacade(NodeHost host) : IShardAccess, IModuleAccess, I
         {
             BrokersAwayFor = connections?.Brokers.DownFor is { } away && (!WasReady || away >= BrokerStandby.MissedAfter)
                 ? away : null,
+            SilentConnections = connections?.Brokers.SilentConnections ?? [],
             ForeignBrokers = connections?.Guard.Problem,
             RivalCluster = connections?.Claims.Problem,
             MissingRights = connections?.Lookup.Denials.All ?? new Dictionary<string, string>(),

@@ -136,6 +136,9 @@ internal sealed record NodeConditions
     /// <summary>How long no Kafka broker has responded, or null if they respond. A single missed request does not count once the node has been ready.</summary>
     public required TimeSpan? BrokersAwayFor { get; init; }
 
+    /// <summary>The brokers for whose response a consumer or a producer has waited too long.</summary>
+    public IReadOnlyList<string> SilentConnections { get; init; } = [];
+
     /// <summary>Why the node does not use brokers that respond, or null.</summary>
     public string? ForeignBrokers { get; init; }
 

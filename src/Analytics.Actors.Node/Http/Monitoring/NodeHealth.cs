@@ -56,6 +56,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         var isExplained = store == Failing || waitsFor is not null;
         var consumer = Consumer(conditions, isStarting, waitsFor is not null, critical, minor);
         var producer = Producer(conditions, waitsFor is not null, critical, minor);
+        if (waitsFor is null && !node.IsStopping) minor.AddRange(conditions.SilentConnections);
         if (conditions.RivalCluster is { } rival) minor.Add(rival);
         if (node.Observer.StoreLoss is { } loss) minor.Add(loss);
         minor.AddRange(view.Outages.Select(outage => outage.Text));
