@@ -209,6 +209,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
             nodes.Add(ClusterMerge.Stale(new JsonObject { ["status"] = "unreachable", ["shards"] = new JsonArray() }, silent.Entry.Node,
                 silent.AgeMs / 1000.0));
             problems.Add($"Node {silent.Entry.Node} is not responding. Its last heartbeat was {silent.AgeMs / 1000.0:0.#} s ago.");
+            if (responses.ErrorOf(silent) is { } error) problems.Add(error);
         }
 
         health["station_count"] = stations;

@@ -27,12 +27,17 @@ internal static class OverviewApi
     public static void MapNode(ClusterRoutes cluster, INodeStatus node, IShardAccess shards, IClusterAccess access, NodeHealth health)
     {
         cluster.Get("/api/v1/status", async _ => await StatusAsync(shards, await health.DescribeAsync()), (responses, _) => ClusterMerge.Order(
-            responses.Received.SelectMany(ClusterMerge.Take).Concat(responses.Silent.Select(row =>
-                ClusterMerge.Stale(new JsonObject { ["status"] = "unreachable", ["version"] = row.Entry.Version }, row.Entry.Node, row.AgeMs / 1000.0))),
-            "node"));
+            responses.Received.SelectMany(ClusterMerge.Take).Concat(responses.Silent.Select(row => Unreachable(row, responses.ErrorOf(row)))), "node"));
         cluster.Get("/api/v1/history", _ => Task.FromResult<JsonNode>(Activity(node)), (responses, _) => ActivityAsync(access, responses));
         cluster.Get("/api/v1/log", request => Task.FromResult<JsonNode>(Log(node, request)), (responses, request) =>
             ClusterMerge.Last(ClusterMerge.List(responses, "number", "node"), JsonResponses.Limit(request, 200)));
+    }
+
+    private static JsonObject Unreachable(NodeRow row, string? error)
+    {
+        var status = new JsonObject { ["status"] = "unreachable", ["version"] = row.Entry.Version };
+        if (error is not null) status["problems"] = new JsonArray(error);
+        return ClusterMerge.Stale(status, row.Entry.Node, row.AgeMs / 1000.0);
     }
 
     private static ClusterRegistrar Registrar(IClusterAccess node) =>

@@ -42,7 +42,7 @@ internal sealed class ClusterRoutes(IEndpointRouteBuilder routes, IShardAccess n
             PathOf(context.Request), response => response.Status == StatusCodes.Status200OK, context.RequestAborted)
             .ConfigureAwait(false);
         SetUnreachable(context, silent.Select(row => row.Entry.Node));
-        return new ClusterResponses([new NodeResponse(node.Options.NodeId, StatusCodes.Status200OK, own), .. responses], silent);
+        return new ClusterResponses([new NodeResponse(node.Options.NodeId, StatusCodes.Status200OK, own), .. responses], silent) { Errors = peers.Errors };
     }
 
     /// <summary>Sends a further request to the other nodes that have responded, and returns the bodies of the successful responses.</summary>

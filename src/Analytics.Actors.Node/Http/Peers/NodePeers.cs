@@ -9,6 +9,7 @@ using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Http.Access;
 using Analytics.Actors.Node.LogEvents;
+using Analytics.Actors.Node.Membership.Peers;
 using Analytics.Actors.Node.Workers;
 using Microsoft.Extensions.Logging;
 
@@ -26,6 +27,12 @@ internal sealed record ClusterResponses(IReadOnlyList<NodeResponse> Received, IR
     /// The longest time in seconds since the last heartbeat of an unresponsive node, or null if all nodes responded. Data from the store may be this old.
     /// </summary>
     public double? LongestSilence => Silent.Count == 0 ? null : Silent.Max(row => row.AgeMs) / 1000.0;
+
+    /// <inheritdoc cref="NodePeers.Errors"/>
+    public IReadOnlyDictionary<string, string>? Errors { get; init; }
+
+    /// <summary>Returns why a node with current heartbeats did not respond, with the remedy. Null if the node may simply have stopped.</summary>
+    public string? ErrorOf(NodeRow silent) => silent.IsAlive ? Errors?.GetValueOrDefault(silent.Entry.Node) : null;
 }
 
 /// <summary>
@@ -49,6 +56,7 @@ internal sealed class NodePeers : IDisposable
     private readonly Func<IReadOnlyList<NodeRow>> rows;
     private readonly ILogger logger;
     private readonly ConcurrentDictionary<string, bool> loggedRejections = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, string> errors = new(StringComparer.Ordinal);
     private readonly HttpClient http;
 
     /// <summary>The time to wait for each peer.</summary>
@@ -71,6 +79,7 @@ internal sealed class NodePeers : IDisposable
             UseProxy = false,
             UseCookies = false,
             ConnectTimeout = Limit,
+            ConnectCallback = (context, cancellation) => PeerConnector.ConnectAsync(context, Limit / 2, cancellation),
             PooledConnectionIdleTimeout = TimeSpan.FromMinutes(1),
         };
         if (access.ClusterCa is { } ca) handler.SslOptions.CertificateChainPolicy = ServerTls.TrustOnly(ServerTls.Authorities("cluster.ca", ca));
@@ -80,6 +89,9 @@ internal sealed class NodePeers : IDisposable
 
     /// <summary>All nodes, as last read from the store.</summary>
     public IReadOnlyList<NodeRow> Rows => rows();
+
+    /// <summary>Why the last request to a node has failed, by node id.</summary>
+    public IReadOnlyDictionary<string, string> Errors => errors;
 
     /// <summary>The other running nodes.</summary>
     public IEnumerable<NodeEntry> Running => Rows.Select(row => row.Entry).Where(entry => entry.Node != own && entry.State is NodeState.Running);
@@ -112,25 +124,35 @@ internal sealed class NodePeers : IDisposable
     private async Task<NodeResponse?> SendAsync(NodeRow row, HttpMethod method, string path, JsonNode? body, TimeSpan limit, CancellationToken cancellation)
     {
         // A newer node may have taken over the address of a crashed one. Its response must not count for both nodes.
-        if (Rows.Any(other => other.Entry.Address == row.Entry.Address && other.Entry.StartedMs > row.Entry.StartedMs && other.AgeMs < row.AgeMs)) return null;
+        var sharing = Rows.Where(other => other.Entry.Address == row.Entry.Address && other.Entry.Node != row.Entry.Node && other.IsExpected);
+        if (sharing.FirstOrDefault(other => other.Entry.Node == own || other.AgeMs < row.AgeMs) is { } holder)
+            return Fail(row.Entry, $"{holder.Entry.Node} has the same address");
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         timeout.CancelAfter(limit);
         try
         {
             using var request = new HttpRequestMessage(method,
                 new Uri(new Uri(row.Entry.Address), $"{path}{(path.Contains('?', StringComparison.Ordinal) ? '&' : '?')}scope=node"));
+            request.Options.Set(PeerConnector.Peer, row.Entry);
             if (body is not null) request.Content = new StringContent(body.ToJsonString(), Encoding.UTF8, MediaTypeNames.Application.Json);
             using var response = await http.SendAsync(request, timeout.Token).ConfigureAwait(false);
             var json = JsonNode.Parse(await response.Content.ReadAsStringAsync(timeout.Token).ConfigureAwait(false));
             // Log once per node, because the rejection persists until the configuration changes.
             if (response.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden && loggedRejections.TryAdd(row.Entry.Node, true))
                 logger.PeerRefused(row.Entry.Node, row.Entry.Address);
+            errors.TryRemove(row.Entry.Node, out _);
             return json is null ? null : new NodeResponse(row.Entry.Node, (int)response.StatusCode, json);
         }
         catch (Exception failure) when (failure is HttpRequestException or JsonException or UriFormatException or IOException
             || (failure is OperationCanceledException && !cancellation.IsCancellationRequested))
         {
-            return null;
+            return Fail(row.Entry, failure is OperationCanceledException ? $"no response within {limit.TotalSeconds:0} s" : ConnectionErrors.Describe(failure));
         }
+    }
+
+    private NodeResponse? Fail(NodeEntry peer, string error)
+    {
+        errors[peer.Node] = PeerConnector.Describe(peer, error);
+        return null;
     }
 }
