@@ -38,6 +38,10 @@ internal sealed class PostgreSqlCheckpointStore : CheckpointStore
             + $"Backups and most other store commands are refused. {PoolerCheck.Remedy}"
         : null;
 
+    /// <inheritdoc cref="PostgreSqlInspection.ReadAsync"/>
+    public async Task<PostgreSqlInspection> InspectAsync(CancellationToken cancellation) =>
+        await Use(others, (_, session) => PostgreSqlInspection.ReadAsync(session).AsTask(), cancellation).ConfigureAwait(false) with { Warning = Warning };
+
     public override async ValueTask BackUpAsync(Stream to, CancellationToken cancellation)
     {
         var (server, schema) = await Use(others, async (connection, session) =>

@@ -107,6 +107,12 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
     {
         if (isStart) Add("SET LOCAL lock_timeout = 0");
         Lock($"SELECT pg_advisory_xact_lock({SchemaLock})");
+        await RequireUtf8Async().ConfigureAwait(false);
+    }
+
+    /// <exception cref="StoreRefusedException">The database has another encoding.</exception>
+    public async ValueTask RequireUtf8Async()
+    {
         var encoding = (await ReadAsync("SHOW server_encoding", row => row.Text(0)).ConfigureAwait(false)).Single();
         if (encoding == "UTF8") return;
         throw new StoreRefusedException(

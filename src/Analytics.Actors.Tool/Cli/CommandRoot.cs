@@ -364,13 +364,7 @@ internal static class CommandRoot
 
     private static Command Config(CliContext context)
     {
-        var pipeline = PipelineOption();
-        var config = ConfigOption();
-        var json = NodeClient.Json();
-        var check = new Command(
-            "check", "Validate a pipeline file and a node configuration without starting a node.") { pipeline, config, json };
-        check.SetAction(
-            parse => ConfigCheck.Run(parse.GetValue(pipeline), parse.GetValue(config), parse.GetValue(json), Console.Out, Console.Error));
+        var check = ConfigCheck.Command(PipelineOption(), ConfigOption(), SetOption());
         var running = new ConfigCommands(context);
         return new Command("config", "Manage the pipeline and the node configuration.")
         {
