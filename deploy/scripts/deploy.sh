@@ -7,16 +7,18 @@ here=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
 # shellcheck source=deploy/scripts/service.sh
 . "$here/service.sh"
 
-remote=() is_open=false built="" patience=120
+remote=() is_open=false starts=true built="" patience=120
 usage() {
   cat <<END
 Install or upgrade the node as a systemd service. The script builds the program, validates the configuration, starts the node and waits
 until it is healthy. If an upgraded node does not become healthy, the script rolls back the program and the store. It keeps the new
 program if the previous one cannot open the store. Run as root.
 
-Usage: deploy.sh [--enable-remote] [--remote-host HOST]... [--build FOLDER] [--wait SECONDS]
+Usage: deploy.sh [--enable-remote] [--no-start] [--remote-host HOST]... [--build FOLDER] [--wait SECONDS]
 
   --enable-remote  Listen on all addresses, require tokens (in $configuration/secrets) and open the ports in ufw or firewalld.
+  --no-start       Install the program and the configuration files, but neither start nor enable the service. Edit the files,
+                   and then run "manage-service.sh check" and "manage-service.sh start". The service must not be running.
   --remote-host    Deploy to HOST over SSH, as root or as a user with sudo. Several hosts are upgraded one at a time.
   --build          Output directory of build.sh to install [default: build first]
   --wait           Seconds to wait for the node to become healthy [default: $patience]
@@ -29,6 +31,7 @@ END
 while [ $# -gt 0 ]; do
   case $1 in
     --enable-remote) is_open=true ;;
+    --no-start) starts=false ;;
     --remote-host) wants_value "$@"; remote+=("$2"); shift ;;
     --build) wants_value "$@"; built=$2; shift ;;
     --wait) wants_value "$@"; patience=$2; shift ;;
@@ -53,6 +56,7 @@ if [ ${#remote[@]} -gt 0 ]; then
   require_command ssh openssh-client
   arguments=(--wait "$patience")
   $is_open && arguments+=(--enable-remote)
+  $starts || arguments+=(--no-start)
   for host in "${remote[@]}"; do
     say "== $host"
     tar -C "$built" -cz . | ssh "$host" 'rm -rf .analytics-build && mkdir -p .analytics-build && tar -xz -C .analytics-build'
@@ -69,6 +73,9 @@ fi
 require_root
 require_systemd
 require_command curl curl
+if ! $starts && systemctl is-active --quiet "$unit"; then
+  fail "The service is running, so --no-start would stop it. Run deploy.sh without --no-start, or stop the service first."
+fi
 "$here/setup-user.sh"
 
 # Create the configuration at the first installation. An upgrade does not overwrite it.
@@ -117,13 +124,16 @@ chown -R root:root "$from"
 chmod -R go+rX "$from"
 as_service config check --pipeline "$configuration/pipeline.json" --config "$configuration/production.json" >&2 ||
   fail "The configuration check failed, so the new version was not installed. Fix the errors above and run deploy.sh again."
-before=$(schema)
+
+is_update=false
+if [ -x "$program/analytics" ]; then is_update=true; fi
+# A first installation that starts nothing needs no database yet.
+before=
+if $starts || $is_update; then before=$(schema); fi
 
 # The name includes the schema version, so that a second attempt does not overwrite the backup from before the migration.
 saved=$backups/before-update-schema-$before
-is_update=false
-if [ -x "$program/analytics" ]; then
-  is_update=true
+if $is_update; then
   # The new version may migrate the store, and the old version cannot open a migrated store.
   if [ -n "$before" ]; then backup "$saved"; fi
   systemctl stop "$unit"
@@ -136,6 +146,13 @@ mv "$from" "$program"
 from=
 install_files
 ln -sfn "$program/analytics" /usr/local/bin/analytics
+if ! $starts; then
+  say "Installed, but not started. Edit the files in $configuration, and then run:
+  $program/deploy/scripts/manage-service.sh check
+  $program/deploy/scripts/manage-service.sh start"
+  exit
+fi
+
 systemctl enable --quiet "$unit"
 systemctl restart --no-block "$unit"
 if wait_healthy "$patience"; then

@@ -7,14 +7,16 @@ here=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
 # shellcheck source=deploy/scripts/service.sh
 . "$here/service.sh"
 
-orders=(start stop restart reload status logs health backup restore rollback uninstall)
+orders=(start stop restart reload status logs health backup restore rollback uninstall check)
 usage() {
   cat <<END
 Usage: manage-service.sh [COMMAND]
 
 Manage the installed service. Without a command, the script shows a menu.
 
-  start, stop, restart  Control the node. start waits until the node is healthy, and stop waits until it has released its shards.
+  check                 Validate the configuration, and test the brokers, the database, the other nodes and the clocks.
+  start, stop, restart  Control the node. start enables the service and waits until the node is healthy. stop waits until
+                        the node has released its shards.
   reload                Apply $configuration/pipeline.json.
   status, health        Print the systemd status, or the health that the node reports.
   logs [ARGUMENTS]      Print the log. Arguments are passed to journalctl, for example: logs --follow
@@ -34,8 +36,10 @@ carry_out() {
   case " ${orders[*]} " in *" $order "*) ;; *) refuse "$order" ;; esac
   require_installed
   case $order in
+    check) require_root; as_service config check --connect --config "$configuration/production.json" "$@" ;;
     start | restart)
       require_root
+      [ "$order" = restart ] || systemctl enable --quiet "$unit"
       systemctl "$order" --no-block "$unit"
       wait_healthy 120 || { tell_trouble; exit 1; }
       say "healthy"

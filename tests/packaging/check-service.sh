@@ -163,6 +163,15 @@ on bash -c 'rm -rf /etc/analytics && install -d -o postgres /srv/pg && cd /srv/p
   { runuser -u postgres -- initdb --auth=trust --encoding=UTF8 data && runuser -u postgres -- pg_ctl -D data -o "-k /srv/pg -h 127.0.0.1" -l log -w start &&
     runuser -u postgres -- createdb -h 127.0.0.1 analytics; } >/dev/null'
 database="Host=127.0.0.1;Port=5432;Username=postgres;Database=analytics"
+step "an installation without a start needs no database" 0 "Installed, but not started" on env DATABASE_URL="${database/5432/5433}" /srv/build/deploy/scripts/deploy.sh --no-start
+step "the service does not start at the next boot" 1 disabled on systemctl is-enabled analytics-node
+step "the check names the database that it cannot reach" 1 "127.0.0.1:5433" on "$scripts/manage-service.sh" check
+on sed -i s/5433/5432/ /etc/analytics/node.env
+step "the check passes, and the database is still empty" 0 "It has no store yet" on "$scripts/manage-service.sh" check
+step "the first start makes the service healthy" 0 "healthy" on "$scripts/manage-service.sh" start
+step "the first start enables the service" 0 enabled on systemctl is-enabled analytics-node
+step "an installation without a start does not stop a running service" 1 "The service is running" on /srv/build/deploy/scripts/deploy.sh --no-start
+on bash -c '/opt/analytics/deploy/scripts/manage-service.sh uninstall && rm -rf /etc/analytics' 2>/dev/null
 step "one command installs a service with PostgreSQL" 0 "healthy: " on env DATABASE_URL="$database" /srv/build/deploy/scripts/deploy.sh
 step "back up the PostgreSQL store" 0 "Backup written to /srv/saved.dump" on "$scripts/manage-service.sh" backup /srv/saved.dump
 on "$scripts/manage-service.sh" stop
