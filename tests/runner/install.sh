@@ -9,7 +9,7 @@ packages_of() { # packages_of PART: prints the Debian packages that a tier or su
       echo "${component[@]}" "${kafka[@]}" fish gcc iproute2 libc6-dev pgbouncer python3-pandas zsh
       echo "${deployment_packages[@]}" "${lint_packages[@]}" "${website_packages[@]}"
       ;;
-    faults) echo "${kafka[@]}" iproute2 postgresql ;;
+    faults) echo "${kafka[@]}" iproute2 nftables postgresql ;;
     tools) echo "${component[@]}" python3-pandas ;;
     performance) echo "${component[@]}" "${kafka[@]}" ;;
     timing) echo "${kafka[@]}" postgresql ;;

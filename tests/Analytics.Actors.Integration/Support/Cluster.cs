@@ -72,8 +72,9 @@ internal sealed partial class Cluster : IAsyncDisposable
     private readonly List<(string Host, Forwarder Forwarder)> forwarders = [];
     private int starts;
 
-    private Cluster(KafkaServer kafka, string pipeline, IReadOnlyList<string> settings)
+    private Cluster(KafkaServer kafka, string pipeline, IReadOnlyList<string> settings, HostNetwork? network = null)
     {
+        this.network = network;
         var url = settings.FirstOrDefault(setting => setting.StartsWith("store.url=", StringComparison.Ordinal));
         (this.kafka, this.settings, shards) = (kafka, [.. settings.Where(setting => setting != url)], Shards);
         store = name => url is null ? $"store.path={Database}" : $"{url};Application Name={name}";
@@ -131,9 +132,18 @@ internal sealed partial class Cluster : IAsyncDisposable
     /// <summary>Starts a cluster on a real Kafka, and replaces all its topics with those of the pipeline.</summary>
     /// <param name="readsFeed">True if the test's reader also consumes the feed topic, which must then not be trimmed.</param>
     /// <param name="settings">Additional node settings, which override the common ones. Without store.url, the nodes share a SQLite file.</param>
-    public static async Task<Cluster> StartOnAsync(KafkaServer kafka, string pipeline = PipelineText, bool readsFeed = true, params string[] settings)
+    public static Task<Cluster> StartOnAsync(KafkaServer kafka, string pipeline = PipelineText, bool readsFeed = true, params string[] settings) =>
+        PrepareTopicsAsync(new Cluster(kafka, pipeline, ["kafka.consumer.session.timeout.ms=6000", .. settings]), kafka, readsFeed);
+
+    /// <summary>Starts a cluster whose nodes run on their own hosts, and keep a history. The settings must name the brokers and the store.</summary>
+    public static Task<Cluster> StartOnHostsAsync(KafkaServer kafka, HostNetwork network, params string[] settings)
     {
-        var cluster = new Cluster(kafka, pipeline, ["kafka.consumer.session.timeout.ms=6000", .. settings]);
+        var pipeline = PipelineText.Replace("""["FEED"],""", """["FEED"], "history": "1h",""", StringComparison.Ordinal);
+        return PrepareTopicsAsync(new Cluster(kafka, pipeline, settings, network), kafka, readsFeed: true);
+    }
+
+    private static async Task<Cluster> PrepareTopicsAsync(Cluster cluster, KafkaServer kafka, bool readsFeed)
+    {
         try
         {
             var topics = new[] { Feed, Evaluation, Guidance, DeadLetters }.Select(topic => KeyValuePair.Create(topic, Partitions)).ToList();
@@ -162,7 +172,7 @@ internal sealed partial class Cluster : IAsyncDisposable
         var found = nodes.Find(node => node.Name == name);
         if (found is null)
         {
-            if (network is not null) Forward(name, network);
+            if (network is not null && broker is not null) Forward(name, network);
             var http = network?.NewHttpClient(OperatorHost, Waiting.Timeout) ?? new HttpClient { Timeout = Waiting.Timeout };
             if (network is not null) http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", Token);
             nodes.Add(found = new ClusterNode(name, http));
@@ -190,6 +200,22 @@ internal sealed partial class Cluster : IAsyncDisposable
         using var command = AnalyticsProcess.Start(folder.Path, ["store", "reshard", Text(count), .. SettingsOf("reshard", null, [])]);
         (await command.ExitAsync(StartLimit)).ShouldBe(0, command.State());
         return command.Output;
+    }
+
+    /// <summary>Runs a command with a node's settings, on that node's host.</summary>
+    public async Task<(int ExitCode, string Output)> RunAsync(string node, IReadOnlyList<string> command, params IReadOnlyList<string> more)
+    {
+        using var process = AnalyticsProcess.Start(folder.Path, [], [.. command, .. SettingsOf(node, null, more)], network?.Namespace(node));
+        return (await process.ExitAsync(StartLimit), process.Output + process.Errors);
+    }
+
+    /// <summary>Returns the output of <c>cluster status</c> on the operator's host.</summary>
+    public async Task<string> StatusAsync(ClusterNode asked)
+    {
+        using var process = AnalyticsProcess.Start(
+            folder.Path, [("ANALYTICS_TOKEN", Token)], ["cluster", "status", "--address", (await asked.ApiAsync())!.Authority], network?.Namespace(OperatorHost));
+        await process.ExitAsync(StartLimit);
+        return process.Output + process.Errors;
     }
 
     /// <summary>Waits until a node has started.</summary>

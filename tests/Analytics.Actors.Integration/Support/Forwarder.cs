@@ -29,7 +29,7 @@ internal sealed class Forwarder : IDisposable
     public Forwarder(HostNetwork? network, string? listenAt, IPEndPoint address, string? connectAt, IPEndPoint target)
     {
         (this.network, this.connectAt, Target) = (network, connectAt, target);
-        listener = NewSocket(listenAt);
+        listener = NewSocket(listenAt, address.AddressFamily);
         listener.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, true);
         listener.Bind(address);
         listener.Listen();
@@ -79,8 +79,8 @@ internal sealed class Forwarder : IDisposable
         listener.Dispose();
     }
 
-    private Socket NewSocket(string? host) => network?.NewSocket(host)
-        ?? new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+    private Socket NewSocket(string? host, AddressFamily family) => network?.NewSocket(host, family)
+        ?? new Socket(family, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
 
     private static TaskCompletionSource Flowing()
     {
@@ -109,7 +109,7 @@ internal sealed class Forwarder : IDisposable
     private async Task ConnectAsync(Socket client)
     {
         client.NoDelay = true;
-        using var server = NewSocket(connectAt);
+        using var server = NewSocket(connectAt, Target.AddressFamily);
         try
         {
             lock (gate)

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using Analytics.Actors.Tests;
 
 namespace Analytics.Actors.Integration.Support;
 
@@ -10,13 +11,14 @@ namespace Analytics.Actors.Integration.Support;
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class HostsFactAttribute : FactAttribute
 {
-    public HostsFactAttribute() => Skip = HostNetwork.Missing();
+    /// <param name="needsKafka">True if the test also needs <see cref="RealKafka.Current"/>.</param>
+    public HostsFactAttribute(bool needsKafka = false) => Skip = HostNetwork.Missing() ?? (needsKafka ? RealKafka.Current.SkipReason() : null);
 }
 
 /// <summary>
 /// Simulates hosts as Linux network namespaces. Each host has its own address and a link to a router, which forwards all packets or drops the packets
-/// from one host to another. The machine's own network is not involved. The namespaces are named after this process, and are removed however the
-/// process ends.
+/// from one host to another. The hosts share a hosts file in place of DNS. The machine's own network is not involved. The namespaces are named after
+/// this process, and are removed however the process ends.
 /// </summary>
 internal sealed partial class HostNetwork : IDisposable
 {
@@ -29,6 +31,7 @@ internal sealed partial class HostNetwork : IDisposable
     private readonly int number = Interlocked.Increment(ref networks);
     private readonly List<string> hosts;
     private readonly Janitor janitor = new();
+    private readonly Dictionary<string, IPAddress> names = [];
 
     public HostNetwork(params IReadOnlyList<string> hosts)
     {
@@ -86,6 +89,48 @@ internal sealed partial class HostNetwork : IDisposable
 
     public IPAddress Address(string host) => IPAddress.Parse(Text($"198.18.{Index(host) + 1}.2"));
 
+    /// <summary>Gives each host an IPv6 address too.</summary>
+    public void AddIPv6()
+    {
+        Run("ip", "netns", "exec", Namespace(Router), "sh", "-c", "echo 1 > /proc/sys/net/ipv6/conf/all/forwarding");
+        foreach (var host in hosts)
+        {
+            var gateway = Text($"fd18:{Index(host) + 1}::1");
+            Ip("-n", Namespace(Router), "address", "add", $"{gateway}/64", "dev", Text($"host{Index(host) + 1}"), "nodad");
+            Ip("-n", Namespace(host), "address", "add", $"{IPv6Address(host)}/64", "dev", "eth0", "nodad");
+            Ip("-n", Namespace(host), "route", "add", "fd18::/16", "via", gateway);
+        }
+    }
+
+    public IPAddress IPv6Address(string host) => IPAddress.Parse(Text($"fd18:{Index(host) + 1}::2"));
+
+    /// <summary>Lets a name resolve to an address on all hosts. A process sees changes only if it was started after the first call.</summary>
+    public void SetName(string name, IPAddress address)
+    {
+        names[name] = address;
+        foreach (var host in hosts)
+        {
+            // "ip netns exec" mounts this file over /etc/hosts. Its length stays the same, so that no reader finds it empty.
+            var folder = Directory.CreateDirectory($"/etc/netns/{Namespace(host)}");
+            using var file = new StreamWriter(File.OpenWrite(Path.Combine(folder.FullName, "hosts")));
+            file.Write(string.Concat(names.Select(entry => $"{entry.Value,-40} {entry.Key}\n").Prepend("127.0.0.1 localhost\n")));
+        }
+    }
+
+    /// <summary>Silently drops the packets of all present connections of a host, as a firewall does after a restart. New connections work.</summary>
+    /// <remarks>The router tracks connections only from the first call on, so call this once, for all hosts.</remarks>
+    public void ForgetConnections(params IReadOnlyList<string> of) => Drop(
+        of.SelectMany(host => new[] { $"ip saddr {Address(host)}", $"ip daddr {Address(host)}" })
+            .Select(packets => $"{packets} ct state new tcp flags & (syn | ack) != syn"));
+
+    /// <summary>Silently drops the packets from one host to the other that a tunnel with this MTU would drop.</summary>
+    public void DropLargePackets(string from, string to, int bytesMax) => Drop([Text($"ip saddr {Address(from)} ip daddr {Address(to)} meta length > {bytesMax}")]);
+
+    public void DropPort(string host, int port) => Drop([Text($"ip daddr {Address(host)} tcp dport {port}")]);
+
+    /// <summary>Removes all faults except those of <see cref="DropPackets"/>.</summary>
+    public void RemoveFilters() => Filter("flush ruleset");
+
     /// <summary>Silently drops all further packets from one host to the other. The opposite direction is not affected.</summary>
     public void DropPackets(string from, string to) =>
         Ip("-n", Namespace(Router), "rule", "add", "from", $"{Address(from)}", "to", $"{Address(to)}", "priority", Rule(from, to), "type", "blackhole");
@@ -93,9 +138,9 @@ internal sealed partial class HostNetwork : IDisposable
     public void AllowPackets(string from, string to) => Ip("-n", Namespace(Router), "rule", "delete", "priority", Rule(from, to));
 
     /// <summary>Creates a TCP socket on the host. Null selects this process's own host.</summary>
-    public Socket NewSocket(string? host)
+    public Socket NewSocket(string? host, AddressFamily family = AddressFamily.InterNetwork)
     {
-        if (host is null) return new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        if (host is null) return new Socket(family, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         Socket? made = null;
         Exception? failure = null;
         // A socket always belongs to the namespace of the thread that created it, so a separate thread enters the namespace to create it.
@@ -106,7 +151,7 @@ internal sealed partial class HostNetwork : IDisposable
                 using var at = File.OpenHandle($"/run/netns/{Namespace(host)}", FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
                 if (SetNamespace(at.DangerousGetHandle().ToInt32(), NewNetwork) != 0)
                     throw new InvalidOperationException($"error {Marshal.GetLastPInvokeError()}");
-                made = NewSocket(null);
+                made = NewSocket(null, family);
             }
             catch (Exception refused)
             {
@@ -142,6 +187,16 @@ internal sealed partial class HostNetwork : IDisposable
 
     /// <summary>Kills all processes on the hosts and removes the hosts.</summary>
     public void Dispose() => janitor.Dispose();
+
+    private void Drop(IEnumerable<string> packets) => Filter(
+        "add table inet faults; add chain inet faults forward { type filter hook forward priority 0; }; "
+        + string.Join("; ", packets.Select(match => $"add rule inet faults forward {match} drop")));
+
+    private void Filter(string commands)
+    {
+        if (!File.Exists("/usr/sbin/nft")) throw new MissingPackageException("nftables");
+        Run("ip", "netns", "exec", Namespace(Router), "/usr/sbin/nft", commands);
+    }
 
     private int Index(string host) => hosts.IndexOf(host) is var index and >= 0 ? index : throw new ArgumentException($"there is no host {host}");
 

@@ -24,6 +24,7 @@ internal sealed class Janitor : IDisposable
         for namespace in $namespaces; do
           ip netns pids "$namespace" 2>/dev/null | xargs -r kill -9
           ip netns delete "$namespace"
+          rm -rf "/etc/netns/$namespace"
         done
         for folder in $folders; do
           for process in $(grep -lsF "$folder/" /proc/[0-9]*/cmdline | cut -d / -f 3); do
