@@ -54,6 +54,7 @@ nav:
       - migration.md
   - Operate:
       - deployment.md
+      - production.md
       - security.md
       - scaling.md
       - monitoring.md
@@ -83,6 +84,7 @@ nav:
       - reference/log-events.md
       - reference/alerts.md
       - reference/postgresql.md
+      - reference/networks.md
       - reference/result-history.md
       - reference/managed-kafka.md
   - Project:
