@@ -28,7 +28,7 @@ internal static class ClientConversions
             .SetErrorHandler((_, error) => logger.Warning(error.Reason));
         if (assigned is not null) builder.SetPartitionsAssignedHandler((_, partitions) => assigned(partitions.Count));
         var consumer = builder.Build();
-        BrokerSockets.Install(KafkaNative.ClientOf(consumer.Handle));
+        BrokerSockets.Install(consumer.Handle);
         tokens?.Attach(consumer.Handle, logger);
         return consumer;
     }
@@ -44,7 +44,7 @@ internal static class ClientConversions
             .SetLogHandler((_, message) => logger.Native(message))
             .SetErrorHandler((_, error) => logger.Warning(error.Reason))
             .Build();
-        BrokerSockets.Install(KafkaNative.ClientOf(admin.Handle));
+        BrokerSockets.Install(admin.Handle);
         tokens?.Attach(admin.Handle, logger);
         return admin;
     }

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using Analytics.Actors.Kafka.Connections;
 using static Analytics.Actors.Kafka.KafkaNative;
 
 namespace Analytics.Actors.Kafka;
@@ -30,6 +31,7 @@ internal static unsafe class NativeClient
 
         rd_kafka_conf_set_opaque(configuration, GCHandle.ToIntPtr(logger));
         rd_kafka_conf_set_log_cb(configuration, &OnLog);
+        BrokerSockets.Configure(configuration);
         if (events != 0) rd_kafka_conf_set_events(configuration, events);
         var client = rd_kafka_new(Producer, configuration, text, TextBytes);
         if (client != IntPtr.Zero) return client;

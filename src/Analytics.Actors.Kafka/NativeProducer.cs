@@ -42,7 +42,6 @@ internal sealed unsafe class NativeProducer : IDisposable
         this.logger = logger;
         this.report = report;
         client = new Client(configuration, logger, topics);
-        BrokerSockets.Install(client);
         client.Tracking = options.Connections?.Track(BrokerSockets.IdOf(client), logger.Client);
         options.Tokens?.Attach(client, logger);
         queue = rd_kafka_queue_get_main(client.Pointer);

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using Confluent.Kafka;
 using static Analytics.Actors.Kafka.KafkaNative;
 
 namespace Analytics.Actors.Kafka.Connections;
@@ -25,18 +26,24 @@ internal static unsafe class BrokerSockets
     private static readonly Dictionary<int, BrokerSocket> Open = [];
     private static long lastId;
 
-    /// <summary>
-    /// Makes a client use these sockets. Confluent.Kafka offers no access to the configuration before it creates a client, so this method changes the client's
-    /// copy, which librdkafka reads for each connection. The first connection may precede that, but librdkafka uses it only to discover the brokers.
-    /// </summary>
-    public static void Install(SafeHandle handle)
+    /// <summary>Makes the client that is created from this configuration use these sockets. The configuration needs a unique opaque pointer.</summary>
+    public static void Configure(IntPtr configuration)
     {
         if (!OperatingSystem.IsLinux()) return;
-        var client = handle.DangerousGetHandle();
-        var configuration = rd_kafka_conf(client);
-        if (rd_kafka_opaque(client) == IntPtr.Zero) rd_kafka_conf_set_opaque(configuration, client);
         rd_kafka_conf_set_closesocket_cb(configuration, &OnClose);
         rd_kafka_conf_set_socket_cb(configuration, &OnOpen);
+    }
+
+    /// <summary>
+    /// Makes a client of Confluent.Kafka use these sockets. That library hides the configuration until it has created the client, so this method changes the
+    /// client's copy, which librdkafka reads for each connection. A connection that precedes the change has only librdkafka's timeout. That is normally the
+    /// connection to a bootstrap server, which librdkafka closes when it has discovered the brokers.
+    /// </summary>
+    public static void Install(Handle managed)
+    {
+        var client = ClientOf(managed).DangerousGetHandle();
+        rd_kafka_conf_set_opaque(rd_kafka_conf(client), client);
+        Configure(rd_kafka_conf(client));
     }
 
     /// <summary>Returns the value that identifies a client in <see cref="BrokerSocket.Client"/> until the client is destroyed.</summary>
