@@ -60,6 +60,12 @@ internal sealed record KafkaClientOptions
     /// <summary>Watches the connections of the long-lived clients; null outside a node.</summary>
     public ConnectionWatch? Connections { get; init; }
 
+    /// <summary>The longest delay of a response that the user has asked for or allowed, for example for tiered storage. Zero by default.</summary>
+    public TimeSpan ExpectedDelay => TimeSpan.FromMilliseconds((
+        from section in (IReadOnlyDictionary<string, string>[])[Common, Consumer, Producer]
+        from name in (string[])[FetchWait, SocketTimeoutMs]
+        select int.TryParse(section.GetValueOrDefault(name), out var ms) ? ms : 0).Max());
+
     /// <summary>True if producers compress their records.</summary>
     internal bool IsCompressing => ((string[])["compression.type", "compression.codec"])
         .Any(name => (Producer.GetValueOrDefault(name) ?? Common.GetValueOrDefault(name)) is { } codec && codec != "none");

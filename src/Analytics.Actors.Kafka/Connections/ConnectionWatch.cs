@@ -6,7 +6,8 @@ namespace Analytics.Actors.Kafka.Connections;
 /// Watches the connections of the Kafka clients that do a node's work. It finds the faults that <see cref="BrokerSockets"/> cannot, because the peer still
 /// acknowledges packets: a proxy whose broker is gone, a frozen broker, or a path that drops only large packets.
 /// </summary>
-internal sealed class ConnectionWatch(TimeProvider time)
+/// <param name="expectedDelay">The part of a wait that does not count as silence. See <see cref="KafkaClientOptions.ExpectedDelay"/>.</param>
+internal sealed class ConnectionWatch(TimeProvider time, TimeSpan expectedDelay = default)
 {
     /// <summary>A silent connection is reported after this time.</summary>
     public static readonly TimeSpan ReportedAfter = TimeSpan.FromSeconds(10);
@@ -26,8 +27,8 @@ internal sealed class ConnectionWatch(TimeProvider time)
         {
             var all = connections;
             var responsive = all.Where(IsResponsive).Select(connection => connection.State.Peer).ToHashSet();
-            return all.Where(connection => clients.GetValueOrDefault(connection.Socket.Client) is { Fetches: true } && responsive.Contains(connection.State.Peer))
-                .Select(SilenceOf).DefaultIfEmpty().Max();
+            var fetching = all.Where(connection => clients.GetValueOrDefault(connection.Socket.Client) is { Fetches: true });
+            return fetching.Where(connection => responsive.Contains(connection.State.Peer)).Select(SilenceOf).DefaultIfEmpty().Max();
         }
     }
 
@@ -35,7 +36,7 @@ internal sealed class ConnectionWatch(TimeProvider time)
     public IReadOnlyList<string> Problems =>
     [
         .. connections.Where(connection => SilenceOf(connection) >= ReportedAfter).GroupBy(connection => connection.State.Peer).Select(broker =>
-            $"The Kafka broker at {broker.Key} has not responded to this node for {broker.Max(SilenceOf).TotalSeconds:0} s "
+            $"The Kafka broker at {broker.Key} has not responded to this node for {(expectedDelay + broker.Max(SilenceOf)).TotalSeconds:0} s "
             + $"(clients: {string.Join(", ", broker.Select(connection => connection.Role).Distinct().Order(StringComparer.Ordinal))}). "
             + "Check the broker, and the firewalls and the MTU of the path to it."),
     ];
@@ -81,7 +82,11 @@ internal sealed class ConnectionWatch(TimeProvider time)
 
     private bool IsResponsive(ConnectionProgress connection) => connection.RespondedAt is { } at && time.GetElapsedTime(at) <= ResponsiveFor;
 
-    private TimeSpan SilenceOf(ConnectionProgress connection) => connection.SilentSince is { } since ? time.GetElapsedTime(since) : TimeSpan.Zero;
+    private TimeSpan SilenceOf(ConnectionProgress connection)
+    {
+        var waited = connection.SilentSince is { } since ? time.GetElapsedTime(since) : TimeSpan.Zero;
+        return waited > expectedDelay ? waited - expectedDelay : TimeSpan.Zero;
+    }
 
     private sealed record TrackedClient(ConnectionWatch Watch, IntPtr Client, string Role, bool Fetches) : IDisposable
     {

@@ -15,14 +15,17 @@ internal readonly record struct TcpState(string Peer, long Received, long Acknow
     /// <summary>True if some sent bytes are not acknowledged yet.</summary>
     public bool IsSending { get; init; }
 
-    /// <summary>True if a request was sent after the last received bytes, or if a response has a gap.</summary>
+    /// <summary>
+    /// True if a request was sent after the last received bytes, or if a response has a gap. The kernel cannot order events within one of its ticks. A request
+    /// that has followed a response at once therefore counts only when the client sends another one.
+    /// </summary>
     public bool AwaitsResponse { get; init; }
 
     /// <summary>The time since the peer's last acknowledgement if packets are in flight, and otherwise zero.</summary>
     public TimeSpan UnacknowledgedFor { get; init; }
 }
 
-/// <summary>The system calls for the sockets that librdkafka uses. They take descriptors, because a .NET socket would register with the runtime's poller.</summary>
+/// <summary>The system calls for librdkafka's sockets. They take descriptors, because a .NET socket would register with the runtime's poller.</summary>
 internal static unsafe partial class LinuxTcp
 {
     private const string Library = "libc";

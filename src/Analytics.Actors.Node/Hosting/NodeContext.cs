@@ -37,7 +37,7 @@ internal sealed class NodeContext
         Modules = new NodeModules(loader, Archives, dependencies, Logger);
         var kafkaLogger = dependencies.Logging.CreateLogger("Analytics.Actors.Kafka");
         KafkaLog = kafkaLogger.ForwardKafkaEntry;
-        Kafka = dependencies.Kafka with { Cluster = Cluster, Connections = new ConnectionWatch(dependencies.MembershipTime) };
+        Kafka = dependencies.Kafka with { Cluster = Cluster, Connections = new ConnectionWatch(dependencies.MembershipTime, dependencies.Kafka.ExpectedDelay) };
         OutputTopics = new OutputTopics(options.Group, Kafka, KafkaLog);
         MissingTopics = new MissingTopics(Observer, Logger, dependencies.Time);
     }

@@ -1,3 +1,4 @@
+using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Connections;
 
 namespace Analytics.Actors.Tests.Kafka.Connections;
@@ -11,15 +12,20 @@ public class ConnectionWatchTests
     private static readonly TcpState Waiting = new(Broker, 100, 100) { AwaitsResponse = true };
 
     private readonly FakeTimeProvider time = new();
-    private readonly ConnectionWatch watch;
+    private ConnectionWatch watch;
     private int sample;
 
-    public ConnectionWatchTests()
+    public ConnectionWatchTests() => watch = Watch(TimeSpan.Zero);
+
+    [Theory]
+    [InlineData("fetch.wait.max.ms")]
+    [InlineData("socket.timeout.ms")]
+    public void A_delay_that_the_user_has_configured_is_no_silence(string option)
     {
-        watch = new ConnectionWatch(time);
-        watch.Track(Consumer.Client, "sources", fetches: true);
-        watch.Track(Producer.Client, "producer");
-        watch.Track(Lookup.Client, "positions");
+        watch = Watch(new KafkaClientOptions { BootstrapServers = Broker, Consumer = new Dictionary<string, string> { [option] = "30000" } }.ExpectedDelay);
+        Run(32, () => [(Consumer, Waiting), (Lookup, Responding(Broker))]).ShouldBeEmpty();
+        (watch.Problems.Count, watch.FetchStalledFor).ShouldBe((0, TimeSpan.Zero));
+        Run(20, () => [(Consumer, Waiting), (Lookup, Responding(Broker))]).ShouldBe([Consumer]);
     }
 
     [Fact]
@@ -79,6 +85,15 @@ public class ConnectionWatchTests
         var connecting = new TcpState(OtherBroker, 0, 0) { IsConnecting = true };
         Run(40, () => [(Producer with { Id = sample / 2 }, connecting), (Lookup, Responding(Broker))]).ShouldBeEmpty();
         watch.Problems.ShouldHaveSingleItem().ShouldContain($"{OtherBroker} has not responded to this node for 38 s");
+    }
+
+    private ConnectionWatch Watch(TimeSpan expectedDelay)
+    {
+        var created = new ConnectionWatch(time, expectedDelay);
+        created.Track(Consumer.Client, "sources", fetches: true);
+        created.Track(Producer.Client, "producer");
+        created.Track(Lookup.Client, "positions");
+        return created;
     }
 
     private TcpState Responding(string broker) => new(broker, sample, sample);
