@@ -133,21 +133,26 @@ internal sealed class PostgreSqlCheckpointStore : CheckpointStore
         {
             ObjectDisposedException.ThrowIf(disposed, this);
             await using var connection = await sessions.OpenAsync(cancellation).ConfigureAwait(false);
-            using var watching = guard = DeadConnections.Watch(connection);
+            guard = DeadConnections.Watch(connection);
             var session = new PostgreSqlSession(connection, address.ToString()) { IsShared = sessions.SharesSessions };
             return await work(connection, session).ConfigureAwait(false);
         }
-        catch (Exception failure) when (failure is NpgsqlException or IOException or SocketException or TimeoutException or CommitOutcomeUnknownException)
+        catch (CommitOutcomeUnknownException failure) when (DeadConnections.IsTimeout(failure))
+        {
+            sessions.Clear();
+            throw;
+        }
+        catch (Exception failure) when (failure is NpgsqlException or IOException or SocketException or TimeoutException)
         {
             var isReadOnly = failure is PostgresException { SqlState: PostgresErrorCodes.ReadOnlySqlTransaction };
             if (isReadOnly || DeadConnections.IsTimeout(failure)) sessions.Clear();
-            if (failure is CommitOutcomeUnknownException) throw;
             var cause = guard is { HasEnded: true }
                 ? $"the server has acknowledged no packet for {DeadConnections.DeadAfter.TotalSeconds:0} s" : PostgreSqlSession.Explain(failure);
             throw new StoreUnavailableException($"{address}: {cause}", failure);
         }
         finally
         {
+            guard?.Dispose();
             slots.Release();
         }
     }

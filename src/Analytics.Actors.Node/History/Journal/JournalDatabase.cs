@@ -19,6 +19,7 @@ internal sealed class JournalDatabase : IDisposable
     public const int QueriesMax = 4;
 
     private const int DefaultTimeoutSeconds = 8;
+    private const int HostTimeoutSeconds = 3;
 
     // The circuit breaker waits longer than the driver, so that a failure has the database's message.
     private const int BreakerMarginSeconds = 2;
@@ -122,7 +123,14 @@ internal sealed class JournalDatabase : IDisposable
         settings.ApplicationName ??= "analytics-history";
         DeadConnections.EnableKeepAlive(settings);
         settings.Remove("Target Session Attributes");
-        if (settings.Host!.Contains(',')) settings.TargetSessionAttributes = "primary";
+        if (settings.Host!.Contains(','))
+        {
+            settings.TargetSessionAttributes = "primary";
+            // Npgsql tries the hosts in order. It skips a silent host for 10 s, but only if cancellation is enabled.
+            settings.CancellationTimeout = 1;
+            settings.Timeout = Math.Max(HostTimeoutSeconds, (int)minTimeout.TotalSeconds);
+        }
+
         return new JournalDatabase(null, settings.ConnectionString, address.ToString(), timeoutSeconds);
     }
 

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Sockets;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Node.Configuration;
@@ -57,6 +58,27 @@ public sealed class DeadConnectionTests(PostgreSqlServer server) : IClassFixture
 
         await Should.ThrowAsync<HistoryUnavailableException>(sleeping);
         (await QueryAsync("SELECT pg_backend_pid()")).ShouldNotBe(idle);
+    }
+
+    [Fact]
+    public async Task The_history_does_not_wait_for_a_silent_host_in_every_query()
+    {
+        using var silent = new TcpListener(IPAddress.Loopback, 0);
+        // The kernel drops further connection requests when the backlog is full.
+        silent.Start(backlog: 0);
+        using var filling = new TcpClient();
+        await filling.ConnectAsync((IPEndPoint)silent.LocalEndpoint);
+        using var database = JournalDatabase.At(new StoreOptions { Url = $"{server.NewSchema()};Host={silent.LocalEndpoint},127.0.0.1:{server.Port}" });
+
+        // A query that tries the silent host takes at least 3 s. On a busy machine, other queries can be slow too.
+        await Waiting.UntilAsync(
+            async () =>
+            {
+                var query = System.Diagnostics.Stopwatch.StartNew();
+                var failure = await Record.ExceptionAsync(() => database.QueryAsync("SELECT 1", [], _ => true, default));
+                return failure is null && query.Elapsed < TimeSpan.FromSeconds(2);
+            },
+            () => Task.FromResult("a query succeeds without waiting for the silent host"));
     }
 
     private static async Task<long> BackendAsync(PostgreSqlCheckpointStore store) =>
