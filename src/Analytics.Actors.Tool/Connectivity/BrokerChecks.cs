@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using Analytics.Actors.Kafka;
+using Analytics.Actors.Kafka.Lookups;
 using Analytics.Actors.Node.Membership;
 
 namespace Analytics.Actors.Tool.Connectivity;
@@ -8,22 +9,31 @@ namespace Analytics.Actors.Tool.Connectivity;
 internal static class BrokerChecks
 {
     private const string Bootstrap = "brokers";
+    private const string Remedy = "Check kafka.bootstrapServers, the options in kafka.common and the firewall.";
 
     public static async Task<List<CheckLine>> RunAsync(KafkaClientOptions kafka, CancellationToken cancellation)
     {
-        IReadOnlyList<AdvertisedBroker> brokers;
+        var (brokers, error) = await Task.Run(() => Read(kafka), cancellation).ConfigureAwait(false);
+        var advertised = await Task.WhenAll(brokers.OrderBy(broker => broker.Id).Select(broker => CheckAsync(broker, cancellation))).ConfigureAwait(false);
+        var isExplained = advertised.Any(line => line.Result == CheckResult.Failed);
+        var count = brokers.Count == 1 ? "1 broker" : $"{brokers.Count} brokers";
+        if (error is null || isExplained) return [CheckLine.Ok(Bootstrap, $"Kafka at {kafka.BootstrapServers} has {count}."), .. advertised];
+
+        var cause = await DiagnoseAsync(kafka, cancellation).ConfigureAwait(false) ?? $"Cannot use Kafka at {kafka.BootstrapServers}: {error}";
+        return [CheckLine.Failed(Bootstrap, $"{cause.TrimEnd('.')}. {Remedy}"), .. advertised];
+    }
+
+    private static (IReadOnlyList<AdvertisedBroker> Brokers, string? Error) Read(KafkaClientOptions kafka)
+    {
         try
         {
-            brokers = await Task.Run(() => AdvertisedBrokers.Read(kafka, MachineCheck.ConnectLimit), cancellation).ConfigureAwait(false);
+            return AdvertisedBrokers.Read(kafka, MachineCheck.ConnectLimit);
         }
-        catch (Exception failure) when (failure is BrokerUnavailableException or InvalidOperationException or ArgumentException)
+        catch (Exception rejected) when (rejected is InvalidOperationException or ArgumentException)
         {
-            var cause = await DiagnoseAsync(kafka, cancellation).ConfigureAwait(false) ?? $"Cannot use Kafka at {kafka.BootstrapServers}: {failure.Message}";
-            return [CheckLine.Failed(Bootstrap, $"{cause.TrimEnd('.')}. Check kafka.bootstrapServers, the options in kafka.common and the firewall.")];
+            // librdkafka rejects an option, such as a certificate file that is missing.
+            return ([], rejected.Message);
         }
-
-        var advertised = await Task.WhenAll(brokers.OrderBy(broker => broker.Id).Select(broker => CheckAsync(broker, cancellation))).ConfigureAwait(false);
-        return [CheckLine.Ok(Bootstrap, $"Kafka at {kafka.BootstrapServers} has {brokers.Count} {(brokers.Count == 1 ? "broker" : "brokers")}."), .. advertised];
     }
 
     // librdkafka only hints at a missing TLS or SASL setting.

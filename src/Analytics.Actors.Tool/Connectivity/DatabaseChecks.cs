@@ -1,6 +1,8 @@
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.History;
+using Analytics.Actors.Node.History.Journal;
 using Analytics.Actors.Node.Membership.Heartbeats;
 using Analytics.Actors.Storage;
 using Analytics.Actors.Storage.PostgreSql;
@@ -17,15 +19,15 @@ internal static class DatabaseChecks
 
     public static async Task<List<CheckLine>> RunAsync(NodeOptions options, TimeProvider time, CancellationToken cancellation)
     {
-        if (options.Store.Url is not { } url)
-            return [CheckLine.Ok(Database, $"The store is the SQLite file {options.Store.Path}, so nodes on other machines cannot join.")];
-        var history = options.History?.Url is { } other ? CheckHistoryAsync(PostgreSqlAddress.Parse(other), cancellation) : null;
-        var lines = await CheckStoreAsync(PostgreSqlAddress.Parse(url), options, time, cancellation).ConfigureAwait(false);
-        if (history is not null) lines.Insert(1, await history.ConfigureAwait(false));
+        var lines = options.Store.Url is { } url
+            ? await CheckStoreAsync(PostgreSqlAddress.Parse(url), options, time, cancellation).ConfigureAwait(false)
+            : [CheckLine.Ok(Database, $"The store is the SQLite file {options.Store.Path}, so nodes on other machines cannot join.")];
+        if (options.History is { Url: not null } history) lines.Insert(1, await CheckHistoryAsync(history, cancellation).ConfigureAwait(false));
         return lines;
     }
 
-    private static async Task<List<CheckLine>> CheckStoreAsync(PostgreSqlAddress address, NodeOptions options, TimeProvider time, CancellationToken cancellation)
+    private static async Task<List<CheckLine>> CheckStoreAsync(
+        PostgreSqlAddress address, NodeOptions options, TimeProvider time, CancellationToken cancellation)
     {
         await using var store = new PostgreSqlCheckpointStore(address);
         try
@@ -42,35 +44,33 @@ internal static class DatabaseChecks
         }
         catch (Exception failure) when (failure is StoreUnavailableException or StoreRefusedException)
         {
-            return [Failed(Database, failure)];
+            // A refusal names its own remedy.
+            return [CheckLine.Failed(Database, failure is StoreRefusedException ? failure.Message : $"Cannot use {failure.Message.TrimEnd('.')}. {Remedy}")];
         }
     }
 
-    private static async Task<CheckLine> CheckHistoryAsync(PostgreSqlAddress address, CancellationToken cancellation)
+    private static async Task<CheckLine> CheckHistoryAsync(StoreOptions history, CancellationToken cancellation)
     {
-        await using var store = new PostgreSqlCheckpointStore(address);
+        using var database = JournalDatabase.At(history);
         try
         {
-            await store.InspectAsync(cancellation).ConfigureAwait(false);
-            return CheckLine.Ok(History, $"Connected to {address}.");
+            await database.QueryAsync("SELECT 1", [], _ => true, cancellation).ConfigureAwait(false);
+            return CheckLine.Ok(History, $"Connected to {database}.");
         }
-        catch (Exception failure) when (failure is StoreUnavailableException or StoreRefusedException)
+        catch (HistoryUnavailableException failure)
         {
-            return Failed(History, failure);
+            return CheckLine.Failed(History, $"{failure.Message.TrimEnd('.')}. {Remedy}");
         }
     }
-
-    // A refusal names its own remedy.
-    private static CheckLine Failed(string check, Exception failure) =>
-        CheckLine.Failed(check, failure is StoreRefusedException ? failure.Message : $"Cannot use {failure.Message.TrimEnd('.')}. {Remedy}");
 
     // The connection is already open, so the request is short.
     private static async Task<CheckLine> CheckClockAsync(PostgreSqlCheckpointStore store, TimeProvider time, CancellationToken cancellation)
     {
         var sent = time.GetUtcNow();
         var databaseMs = (await store.InspectAsync(cancellation).ConfigureAwait(false)).NowMs;
-        return ClockSkew.AheadSeconds(sent, databaseMs, time.GetUtcNow()) is not 0 and var seconds
-            ? CheckLine.Warning(Clock, ClockSkew.Describe("this machine", seconds))
+        var aheadSeconds = ClockSkew.AheadSeconds(sent, databaseMs, time.GetUtcNow());
+        return aheadSeconds != 0
+            ? CheckLine.Warning(Clock, ClockSkew.Describe("this machine", aheadSeconds))
             : CheckLine.Ok(Clock, $"The clocks of this machine and the database differ by at most {ClockSkew.ToleratedSeconds} s.");
     }
 

@@ -16,7 +16,7 @@ internal static class NodeChecks
     {
         var others = running.Select(row => row.Entry).Where(entry => entry.Node != options.NodeId).ToList();
         var id = CheckId(options, running.FirstOrDefault(row => row.Entry.Node == options.NodeId)?.Entry);
-        if (others.Count == 0) return [id, CheckLine.Ok("nodes", "No other node is running.")];
+        if (running.Count == 0) return [id, CheckLine.Ok("nodes", "No node is running.")];
         var apis = Task.WhenAll(others.Where(other => other.Address.Length > 0).Select(other => CheckApiAsync(other, cancellation)));
         var members = await PeerCheck.ProbeAsync(JoinRule.MustReach(running, options.NodeId), PortProbe.WithoutIdentity().RunAsync, cancellation)
             .ConfigureAwait(false);

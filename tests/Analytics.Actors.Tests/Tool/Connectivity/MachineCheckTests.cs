@@ -105,6 +105,7 @@ public sealed class MachineCheckTests(PostgreSqlServer server) : IClassFixture<P
         string[] settings =
         [
             $"kafka.bootstrapServers=127.0.0.1:{closed.Number}", $"store.url=postgres://user:secret@127.0.0.1:{closed.Number}/db", "cluster.host=192.0.2.1",
+            $"history.url=postgres://user:secret@127.0.0.1:{closed.Number}/history",
         ];
 
         ConfigCheck.Run(
@@ -112,7 +113,7 @@ public sealed class MachineCheckTests(PostgreSqlServer server) : IClassFixture<P
             options => CheckAsync(options).GetAwaiter().GetResult()).ShouldBe(1);
 
         JsonNode.Parse(output.ToString())!["checks"]!.AsArray().Select(line => $"{line!["result"]} {line["check"]}")
-            .ShouldBe(["failed brokers", "failed address", "failed database"]);
+            .ShouldBe(["failed brokers", "failed address", "failed database", "failed history"]);
         output.ToString().ShouldNotContain("secret");
     }
 

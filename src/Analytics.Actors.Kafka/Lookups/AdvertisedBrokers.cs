@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using Confluent.Kafka;
 
-namespace Analytics.Actors.Kafka;
+namespace Analytics.Actors.Kafka.Lookups;
 
 /// <summary>A broker, and the address that it advertises to clients.</summary>
 internal sealed record AdvertisedBroker(int Id, string Host, int Port);
@@ -11,8 +11,8 @@ internal sealed record AdvertisedBroker(int Id, string Host, int Port);
 /// <summary>Asks the bootstrap servers for the brokers of their cluster, with the node's credentials. It creates nothing.</summary>
 internal static partial class AdvertisedBrokers
 {
-    /// <exception cref="BrokerUnavailableException">No bootstrap server has named the brokers. The message has the client's last error.</exception>
-    public static IReadOnlyList<AdvertisedBroker> Read(KafkaClientOptions options, TimeSpan limit)
+    /// <returns>The brokers that any server has named, and the client's last error if the request has failed.</returns>
+    public static (IReadOnlyList<AdvertisedBroker> Brokers, string? Error) Read(KafkaClientOptions options, TimeSpan limit)
     {
         var lastError = "no broker has responded";
         var logger = new ClientLogger("check", entry => lastError = entry.Level >= ClientLogLevel.Warning ? entry.Message : lastError);
@@ -26,11 +26,11 @@ internal static partial class AdvertisedBrokers
         using var admin = ClientConversions.NewAdmin(configuration, options.Tokens, logger);
         try
         {
-            return [.. admin.GetMetadata(limit).Brokers.Select(broker => new AdvertisedBroker(broker.BrokerId, broker.Host, broker.Port))];
+            return ([.. admin.GetMetadata(limit).Brokers.Select(broker => new AdvertisedBroker(broker.BrokerId, broker.Host, broker.Port))], null);
         }
-        catch (KafkaException failure)
+        catch (KafkaException)
         {
-            return logged.IsEmpty ? throw new BrokerUnavailableException(lastError, failure) : [.. logged.Values];
+            return ([.. logged.Values], lastError);
         }
     }
 
