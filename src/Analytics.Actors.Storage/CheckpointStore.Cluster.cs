@@ -1,6 +1,7 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Storage.Brokers;
+using Analytics.Actors.Storage.Nodes;
 
 namespace Analytics.Actors.Storage;
 

@@ -1,6 +1,7 @@
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Cluster;
+using Analytics.Actors.Storage.Nodes;
 
 namespace Analytics.Actors.Storage;
 

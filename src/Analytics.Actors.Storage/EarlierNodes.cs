@@ -1,5 +1,6 @@
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Cluster;
+using Analytics.Actors.Storage.Nodes;
 
 namespace Analytics.Actors.Storage;
 

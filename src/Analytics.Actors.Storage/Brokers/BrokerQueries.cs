@@ -5,6 +5,7 @@ using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Engine.Positions;
 using Analytics.Actors.Engine.Routing;
+using Analytics.Actors.Storage.Nodes;
 
 namespace Analytics.Actors.Storage.Brokers;
 

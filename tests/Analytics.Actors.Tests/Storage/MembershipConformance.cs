@@ -111,6 +111,22 @@ public abstract partial class CheckpointStoreConformance
         (await Cluster.LeaseAsync("b2", Lease, default)).ShouldBeTrue();
     }
 
+    [Fact]
+    public async Task Of_two_members_that_remove_each_other_at_the_same_time_one_succeeds()
+    {
+        var other = (IClusterStore)await OpenAsync();
+        for (var round = 0; round < 10; round++)
+        {
+            var (first, second) = ($"a{round}", $"b{round}");
+            await Join("a", Member("a", "") with { Address = first });
+            await Join("b", Member("b", "") with { Address = second });
+            var results = await Task.WhenAll(
+                Task.Run(async () => await Cluster.NoteRemovedAsync(first, [second], default)),
+                Task.Run(async () => await other.NoteRemovedAsync(second, [first], default)));
+            results.Count(isRecorded => isRecorded).ShouldBe(1);
+        }
+    }
+
     private static MemberEntry Member(string node, string cluster) => new(node + "1", "", cluster, MemberEntry.CurrentProtocol);
 
     private async Task<IReadOnlyList<NodeRow>> Join(string node, MemberEntry member, NodeState state = NodeState.Running) =>

@@ -1,7 +1,7 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Cluster;
 
-namespace Analytics.Actors.Storage;
+namespace Analytics.Actors.Storage.Nodes;
 
 /// <summary>The SQL for node registrations and cluster events. Methods that write must run inside a transaction.</summary>
 internal static class NodeQueries

@@ -1,11 +1,11 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Engine.Cluster;
 
-namespace Analytics.Actors.Storage;
+namespace Analytics.Actors.Storage.Nodes;
 
 /// <summary>
-/// Stores the parts of a node's row that release 0.9 lacks. They are rules, which that release ignores, because new columns would keep its nodes from
-/// starting during a rolling upgrade.
+/// Stores the parts of a node's row that release 0.9 lacks. They are in the table <c>routing_rule</c>, where that release ignores them. New columns
+/// would keep its nodes from starting during a rolling upgrade.
 /// </summary>
 internal static class NodeReports
 {

@@ -1,6 +1,6 @@
 using Analytics.Actors.Engine.Cluster;
 
-namespace Analytics.Actors.Storage;
+namespace Analytics.Actors.Storage.Nodes;
 
 /// <summary>The SQL for cluster formation, the lease and removed members. Methods that write must run inside a transaction.</summary>
 internal static class MembershipQueries
@@ -41,7 +41,8 @@ internal static class MembershipQueries
 
     public static async ValueTask<bool> NoteRemovedAsync(StoreSession session, string by, IReadOnlyList<string> members)
     {
-        session.Lock(Lock);
+        // The row of a frozen member can stay locked for seconds. The lease must not wait for that, so this method does not take its lock.
+        foreach (var member in members) session.Lock("SELECT 1 FROM cluster_node WHERE member IN ($1, $2) ORDER BY node FOR UPDATE", by, member);
         var ownRemoval = await session.ReadAsync("SELECT 1 FROM cluster_node WHERE removed = $1", _ => true, by).ConfigureAwait(false);
         if (ownRemoval.Count > 0) return false;
         foreach (var member in members) session.Add("UPDATE cluster_node SET removed = member WHERE member = $1", member);
