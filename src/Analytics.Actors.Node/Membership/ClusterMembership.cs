@@ -257,7 +257,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
         if (isAnotherNodeKeptOut && system.HasLostAddress) return ClusterSystem.AddressLost;
         if (!await brokers.MustLeaveAsync(stopping.Token).ConfigureAwait(false)) return null;
         await DownAsync(system).ConfigureAwait(false);
-        return "this node cannot reach any Kafka broker, but other nodes can";
+        return "this node cannot reach any Kafka broker, or its fetches get no response, while other nodes can use Kafka";
     }
 
     private async Task<bool> IsSupersededAsync(IReadOnlyList<NodeRow> rows)
@@ -281,7 +281,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
         while (!brokers.TryReturn())
         {
             Problem = brokers.IsBackingOff
-                ? "it has lost Kafka again soon after it got shards, and waits before its next attempt. Check the MTU of the path to the brokers"
+                ? "this node has lost Kafka again soon after it got shards, and waits before its next attempt. Check the MTU of the path to the brokers"
                 : "this node cannot reach any Kafka broker";
             await Task.Delay(BrokerPoll, time, stopping.Token).ConfigureAwait(false);
         }

@@ -246,6 +246,8 @@ internal sealed class ClusterSystem : IAsyncDisposable
     /// <summary>Removes a member without waiting for the failure detector.</summary>
     public void Remove(Member member)
     {
+        // Akka downs by address, which the node's next incarnation may have by now.
+        if (!OtherMembers.Any(other => other.UniqueAddress == member.UniqueAddress)) return;
         Cluster.Down(member.Address);
         // The leader removes a downed member only if it is also unreachable. The cluster concludes that from this event.
         system.EventStream.Publish(new QuarantinedEvent(member.Address, member.UniqueAddress.Uid));

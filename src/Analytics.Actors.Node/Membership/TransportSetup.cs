@@ -48,7 +48,9 @@ internal sealed class TransportSetup(
     public string FindPublicHost() => LocalAddress.InUrl(findPublicHost());
 
     /// <summary>Returns whether the machine has lost the address that it has advertised, and has another one.</summary>
-    public bool HasMovedFrom(string publicHost) => !LocalAddress.IsUsable(publicHost) && FindPublicHost() != publicHost;
+    /// <param name="publicHost">The host as Akka reports it, which is in lower case.</param>
+    public bool HasMovedFrom(string publicHost) =>
+        !LocalAddress.IsUsable(publicHost) && !FindPublicHost().Equals(publicHost, StringComparison.OrdinalIgnoreCase);
 
     // All nodes that share a SQLite file run on one machine.
     private static bool IsAlone(NodeOptions options) => options.Store.Url is null;

@@ -8,10 +8,10 @@ namespace Analytics.Actors.Node.Http.Peers;
 
 /// <summary>Sends a long request to every running node with the role <c>shard</c>. Only a node without a heartbeat may stay silent.</summary>
 /// <param name="own">This node, or null if it lacks the role.</param>
-internal sealed class ShardNodes(string? own, List<NodeRow> others, NodePeers peers, ClusterRegistrar registrar)
+internal sealed class ShardNodes(string? own, List<NodeRow> others, NodePeers peers)
 {
-    // The heartbeat of a node that has died expires within this time.
-    private static readonly TimeSpan HeartbeatLimit = TimeSpan.FromMilliseconds(NodeRow.VanishedAfterMs + 2_000);
+    // The heartbeat of a node that has died expires, and this node reads that, within this time.
+    private static readonly TimeSpan HeartbeatLimit = TimeSpan.FromMilliseconds(NodeRow.VanishedAfterMs) + (2 * ClusterRegistrar.Interval);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     /// <summary>The other nodes with the role, including those that are down or starting.</summary>
@@ -23,7 +23,7 @@ internal sealed class ShardNodes(string? own, List<NodeRow> others, NodePeers pe
     {
         await node.Cluster!.RefreshAsync(cancellation);
         var others = peers.Rows.Where(row => row.IsExpected && row.Entry.Node != node.Options.NodeId && row.Entry.Roles.Contains("shard"));
-        return new ShardNodes(node.Options.Roles.Shard ? node.Options.NodeId : null, [.. others], peers, node.Cluster);
+        return new ShardNodes(node.Options.Roles.Shard ? node.Options.NodeId : null, [.. others], peers);
     }
 
     /// <summary>Returns the responses of the nodes that are still running.</summary>
@@ -48,8 +48,8 @@ internal sealed class ShardNodes(string? own, List<NodeRow> others, NodePeers pe
                 if (await Task.WhenAny(request, pause) == request && await request is { Status: not StatusCodes.Status503ServiceUnavailable } response)
                     return response;
                 await pause;
-                await registrar.RefreshAsync(cancellation);
-                if (!registrar.Rows.Any(row => IsRunning(row) && row.Entry.Session == other.Session)) return null;
+                var row = peers.Rows.FirstOrDefault(found => found.Entry.Session == other.Session);
+                if (row is not { IsGone: false, Entry.State: NodeState.Running }) return null;
             }
 
             const string Silent = "the node is running, but did not respond. Check that this node can reach its HTTP API, and try again";

@@ -57,7 +57,7 @@ internal sealed class HeartbeatWatch(TimeProvider time)
     {
         if (before is null) return new WatchedRow(row, row.AgeMs, now);
         if (before.Rows.Find(watched => watched.Row.Heartbeat == row.Heartbeat) is { } unchanged) return unchanged with { Row = row };
-        // The heartbeat is from after the previous reading. The store's clock may only say when exactly.
+        // The heartbeat is from after the previous reading. The store's estimate of its age is used only if it agrees with that.
         var isPlausible = row.AgeMs <= time.GetElapsedTime(before.SentAt, now).TotalMilliseconds;
         return new WatchedRow(row, isPlausible ? row.AgeMs : 0, now);
     }

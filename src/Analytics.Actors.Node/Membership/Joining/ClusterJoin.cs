@@ -64,6 +64,7 @@ internal sealed class ClusterJoin(
                 // A node also looks stranded between a change of its view and the next gossip, so several checks must agree.
                 Attempt.Requested when strandedAt is null => JoinLimit,
                 Attempt.NobodyToAsk => FastPoll,
+                Attempt.KeptOut when registrar.Obstacle is not null => ClusterRegistrar.Interval,
                 _ => PollInterval,
             };
             await Task.WhenAny(up.Task, system.Terminated, Task.Delay(pause, time, cancellation)).ConfigureAwait(false);
@@ -120,7 +121,7 @@ internal sealed class ClusterJoin(
         // Akka cannot take a request back.
         if (hasRequested || await peers.FindObstacleAsync(cancellation).ConfigureAwait(false) is not { } peer) return false;
         if (IsRunning(peer.Entry)) SetObstacle($"{peer.Status.Describe(peer.Entry)} This node joins when it reaches all members.");
-        else if (registrar.Obstacle is null) report($"it cannot connect to {peer.Entry.Node}, which may have stopped");
+        else if (registrar.Obstacle is null) report($"this node cannot connect to {peer.Entry.Node}, which may have stopped");
         return true;
     }
 

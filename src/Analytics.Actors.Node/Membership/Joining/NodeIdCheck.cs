@@ -32,12 +32,13 @@ internal sealed class NodeIdCheck(IClusterStore store, string node, string machi
         return $"A running process{(place.Length > 0 ? $" on {place}" : "")} has the same nodeId \"{holder.Node}\". Give each node a unique nodeId.";
     }
 
-    /// <summary>Returns why this process must not take the id yet, or null. A process that waits also tells the holder.</summary>
+    /// <summary>Returns why this process must not take the id yet, or null. A process that waits also notifies the holder.</summary>
     /// <exception cref="StoreUnavailableException">The store is unreachable.</exception>
     public async Task<string?> WhyWaitAsync(CancellationToken cancellation)
     {
         if (await IsFreeAsync(cancellation).ConfigureAwait(false)) return null;
         if (!HasSeenHolderRun) return $"A process with the nodeId \"{node}\" has sent a recent heartbeat. This node starts if no further heartbeat follows.";
+        // The counter makes the message change, which shows that this process still waits.
         reports++;
         await store.NoteRivalAsync(node, $"{machine} {reports}", cancellation).ConfigureAwait(false);
         return $"{DescribeHolder(Holder!.Entry)} This node starts when that process has stopped.";

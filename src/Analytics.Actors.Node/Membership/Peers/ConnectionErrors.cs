@@ -2,7 +2,7 @@ using System.Net.Sockets;
 
 namespace Analytics.Actors.Node.Membership.Peers;
 
-/// <summary>Words the failure of a connection to another node.</summary>
+/// <summary>Describes the failure of a connection to another node.</summary>
 internal static class ConnectionErrors
 {
     /// <summary>Returns the innermost cause as a clause without a period.</summary>

@@ -23,11 +23,23 @@ internal sealed class MemberRemovals(ClusterSystem system, ClusterRegistrar regi
         if (system.Cluster.SelfMember.Status is MemberStatus.Down or MemberStatus.Removed) return;
         var members = system.OtherMembers.ToDictionary(member => ClusterSystem.NameOf(member.UniqueAddress));
         var departed = known.Keys.Except(members.Keys).ToList();
+        var haveMostPortsFailed = 2 * members.Keys.Count(ports.HasFailed) > members.Count + 1;
         var rows = registrar.Rows;
-        var haveMostPortsClosed = 2 * members.Keys.Count(ports.HasClosed) > members.Count + 1;
-        // The heartbeats decide in that case, so they are read more often.
-        if (haveMostPortsClosed) registrar.Wake();
-        var ended = members.Select(member => Judge(member.Key, member.Value, rows, haveMostPortsClosed)).OfType<Removal>().ToList();
+        List<Removal> ended = [];
+        foreach (var (name, member) in members)
+        {
+            var row = rows.FirstOrDefault(row => row.Entry.Member.Address == name);
+            var state = Track(name, row);
+            // A missed heartbeat may decide, so the rows are read early.
+            if (ports.HasClosed(name) && row?.AgeMs > HeartbeatMissedAfter.TotalMilliseconds) registrar.Wake();
+            var rule = Facts(name, member, row) with { IsReplaced = row is null && state.Row is not null, HaveMostPortsFailed = haveMostPortsFailed };
+            var cause = rule.Decide();
+            if (cause == RemovalCause.None || state.IsRemoved) continue;
+            state.EndedAt ??= time.GetTimestamp();
+            var awaitsGossip = rule.MayHaveLeft && time.GetElapsedTime(state.EndedAt.Value) < LeaveGossipLimit;
+            if (!awaitsGossip) ended.Add(new Removal(member, cause, state));
+        }
+
         if (departed.Count + ended.Count == 0) return;
 
         List<string> names = [.. departed, .. ended.Select(removal => ClusterSystem.NameOf(removal.Member.UniqueAddress))];
@@ -41,27 +53,24 @@ internal sealed class MemberRemovals(ClusterSystem system, ClusterRegistrar regi
         foreach (var removal in ended) Remove(removal);
     }
 
-    private Removal? Judge(string name, Member member, IReadOnlyList<NodeRow> rows, bool haveMostPortsClosed)
+    private KnownMember Track(string name, NodeRow? row)
     {
         if (!known.TryGetValue(name, out var state)) known.Add(name, state = new KnownMember());
-        var row = rows.FirstOrDefault(row => row.Entry.Member.Address == name);
         state.Row = row ?? state.Row;
+        return state;
+    }
+
+    private RemovalRule Facts(string name, Member member, NodeRow? row)
+    {
         // The registrar can have another clock than the membership.
         var mayJudgeStore = time.GetElapsedTime(createdAt) >= StoreLostAfter;
-        var rule = new RemovalRule
+        return new RemovalRule
         {
             Status = member.Status,
-            IsReplaced = row is null && state.Row is not null,
             HasPortClosed = ports.HasClosed(name),
-            HaveMostPortsClosed = haveMostPortsClosed,
             HasMissedHeartbeat = row is not null && registrar.HasSeenSilence(row, HeartbeatMissedAfter),
             HasLostStore = row is not null && mayJudgeStore && registrar.HasSeenSilence(row, StoreLostAfter),
         };
-        var cause = rule.Decide();
-        if (cause == RemovalCause.None || state.IsRemoved) return null;
-        state.EndedAt ??= time.GetTimestamp();
-        var awaitsGossip = rule.MayHaveLeft && time.GetElapsedTime(state.EndedAt.Value) < LeaveGossipLimit;
-        return awaitsGossip ? null : new Removal(member, cause, state);
     }
 
     private void Remove(Removal removal)

@@ -17,6 +17,14 @@ internal sealed class PortProbe(NodeTls tls)
     // More than a jumbo frame, and less than a socket's buffer, so that both sides can write before they read.
     private const int ExchangedBytes = 10_000;
 
+    private static readonly PortStatus TimedOut = new(PortState.Silent, $"the connection timed out after {Limit.TotalSeconds:0} s");
+
+    private static readonly PortStatus OtherProcess =
+        new(PortState.Closed, "another process listens on this port") { Remedy = "Check that this address leads to that node." };
+
+    private static readonly PortStatus LargePacketsLost =
+        new(PortState.Silent, "small packets arrive, but large packets do not") { Remedy = "Check the MTU of the path between the machines." };
+
     /// <summary>Creates a probe for a process that has no certificate as a cluster member.</summary>
     public static PortProbe WithoutIdentity() => new(new NodeTls(NodeCertificate.Create("probe"), (_, _) => Task.FromResult(false)));
 
@@ -32,12 +40,12 @@ internal sealed class PortProbe(NodeTls tls)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         limit.CancelAfter(Limit);
-        var timeout = $"the connection timed out after {Limit.TotalSeconds:0} s";
+        var onTimeout = TimedOut;
         try
         {
             await using var stream = await tls.ConnectUntrustedAsync(ClusterSystem.AddressOf(peer.Address), [Protocol], limit.Token).ConfigureAwait(false);
-            if (NodeTls.FingerprintOf(stream) != peer.Certificate) return new PortStatus(PortState.Closed, "another process listens on this port");
-            timeout = "small packets arrive, but large packets do not (check the MTU)";
+            if (NodeTls.FingerprintOf(stream) != peer.Certificate) return OtherProcess;
+            onTimeout = LargePacketsLost;
             // A node of release 0.9 knows only the handshake.
             if (stream.NegotiatedApplicationProtocol == Protocol) await ExchangeAsync(stream, limit.Token).ConfigureAwait(false);
             return PortStatus.Open;
@@ -45,8 +53,9 @@ internal sealed class PortProbe(NodeTls tls)
         catch (Exception failure) when (NodeTls.IsConnectionError(failure))
         {
             cancellation.ThrowIfCancellationRequested();
+            if (limit.IsCancellationRequested) return onTimeout;
             var isRefused = failure is SocketException { SocketErrorCode: SocketError.ConnectionRefused };
-            return new PortStatus(isRefused ? PortState.Closed : PortState.Silent, limit.IsCancellationRequested ? timeout : ConnectionErrors.Describe(failure));
+            return new PortStatus(isRefused ? PortState.Closed : PortState.Silent, ConnectionErrors.Describe(failure));
         }
     }
 }

@@ -21,6 +21,8 @@ internal readonly record struct PortStatus(PortState State, string Error)
 {
     public static readonly PortStatus Open = new(PortState.Open, "");
 
+    public string Remedy { get; init; } = "Open this port between the machines.";
+
     public bool IsOpen => State == PortState.Open;
 
     /// <summary>Returns the host and the port in a member's address.</summary>
@@ -32,7 +34,7 @@ internal readonly record struct PortStatus(PortState State, string Error)
 
     /// <summary>Names the peer, its address, the error and the remedy.</summary>
     public string Describe(NodeEntry peer) =>
-        $"Cannot connect to {peer.Node} at {EndpointOf(peer.Member)}: {Error}. Open this port between the machines. "
+        $"Cannot connect to {peer.Node} at {EndpointOf(peer.Member)}: {Error}. {Remedy} "
         + $"If other machines cannot use this address, set advertise or cluster.host on {peer.Node}.";
 }
 

@@ -21,11 +21,14 @@ internal sealed class PortWatch(ClusterSystem system, ClusterRegistrar registrar
     /// <summary>Raised after probes have ended.</summary>
     public Signal Probed { get; } = new();
 
-    /// <summary>Describes the members that this node could not connect to if it had to.</summary>
+    /// <summary>Describes the members whose ports do not accept new connections from this node.</summary>
     public IEnumerable<string> Warnings => ports.Values.Where(port => port.Failures >= FailuresBeforeWarning).Select(port => port.Warning);
 
     /// <summary>Returns whether the member's port was open, and is closed now.</summary>
     public bool HasClosed(string member) => ports.GetValueOrDefault(member) is { WasOpen: true, Status.State: PortState.Closed };
+
+    /// <summary>Returns whether the last probe of the member's port has failed in any way.</summary>
+    public bool HasFailed(string member) => ports.GetValueOrDefault(member) is { Status.IsOpen: false };
 
     /// <summary>Runs until it is canceled.</summary>
     public async Task RunAsync(CancellationToken cancellation)

@@ -32,8 +32,8 @@ internal sealed record RemovalRule
     /// <inheritdoc cref="PortWatch.HasClosed"/>
     public bool HasPortClosed { get; init; }
 
-    /// <summary>True if the ports of most members have closed. A firewall that rejects this node's connections looks the same.</summary>
-    public bool HaveMostPortsClosed { get; init; }
+    /// <summary>True if this node cannot connect to most members. A firewall may then have cut it off, and a closed port alone proves nothing.</summary>
+    public bool HaveMostPortsFailed { get; init; }
 
     public bool HasMissedHeartbeat { get; init; }
 
@@ -46,7 +46,7 @@ internal sealed record RemovalRule
     {
         { Status: MemberStatus.Down } => RemovalCause.Down,
         { IsReplaced: true } => RemovalCause.Replaced,
-        { HasPortClosed: true, HaveMostPortsClosed: false } => RemovalCause.PortClosed,
+        { HasPortClosed: true, HaveMostPortsFailed: false } => RemovalCause.PortClosed,
         { HasPortClosed: true, HasMissedHeartbeat: true } => RemovalCause.PortClosed,
         { HasLostStore: true, Status: MemberStatus.Up } => RemovalCause.WithoutStore,
         _ => RemovalCause.None,

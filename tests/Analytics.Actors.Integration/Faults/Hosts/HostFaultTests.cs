@@ -39,10 +39,10 @@ public class HostFaultTests(HostServers servers) : IClassFixture<HostServers>
         run.Network.DropLargePackets("node-1", "node-2", 1_400);
 
         var (exitCode, output) = await run.Cluster.RunAsync("node-2", ["config", "check", "--connect"]);
-        output.ShouldMatch("failed +port node-1 +Cannot connect to node-1 at .*check the MTU");
+        output.ShouldMatch("failed +port node-1 +Cannot connect to node-1 at .*Check the MTU");
         exitCode.ShouldBe(1);
         run.StartNode(2);
-        await run.ReportsAsync(run[1], "check the MTU");
+        await run.ReportsAsync(run[1], "Check the MTU");
         await run.WorksAsync(run[1]);
 
         run.Network.RemoveFilters();

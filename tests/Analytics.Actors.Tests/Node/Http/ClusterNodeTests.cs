@@ -102,7 +102,7 @@ public sealed class ClusterNodeTests : IDisposable
         using var release = new ManualResetEventSlim();
         var pipeline = LiveNode.Pipeline("""{ "load_prediction": { "topics": ["SCHEDULE-DEVICE-METER"], "batch": "none" } }""", [Meter]);
         using var broker = LiveNode.StartBroker(pipeline);
-        var clock = new AdjustableWallClock();
+        var clock = new ShiftedClock(TimeProvider.System);
         var blocking = new TestModule("load_prediction", (_, _) =>
         {
             begun.Release();
@@ -123,7 +123,7 @@ public sealed class ClusterNodeTests : IDisposable
             await one.WaitUntilAsync("only the shard of the blocked call is left", async () =>
                 await one.Host.Running!.Shards.PhasesAsync() is [var slot] && slot.Shard == shard && slot.Phase != ShardPhase.Running);
             // A shard waits for its calls for half of the stop deadline.
-            clock.Offset = one.Host.Options.StopDeadline / 2;
+            clock.Shift = one.Host.Options.StopDeadline / 2;
             (await stopping).ShouldHaveSingleItem()
                 .ShouldMatch("^Shard [0-3] was released with 1 running call and 0 unacknowledged outputs\\. The next owner completes this work\\.$");
         }
@@ -175,17 +175,22 @@ public sealed class ClusterNodeTests : IDisposable
     }
 
     [Fact]
-    public async Task Of_two_nodes_with_one_id_the_one_that_started_first_ends()
+    public async Task Of_two_nodes_with_one_id_the_one_that_started_later_waits_and_both_report_it()
     {
         var pipeline = LiveNode.Pipeline("""{ "load_prediction": { "topics": ["SCHEDULE-DEVICE-METER"], "batch": "none" } }""", [Meter]);
         using var broker = LiveNode.StartBroker(pipeline);
         await using var earlier = NewNode(broker, "node-1");
         await earlier.StartAsync();
         await using var later = NewNode(broker, "node-1");
-        await later.StartAsync();
-        var end = await earlier.Host.Ending.EventuallyAsync();
-        (end.IsFailure, end.Reason.Contains("Another process with the node id \"node-1\"")).ShouldBe((true, true));
+        var starting = later.StartAsync();
+        const string Conflict = "has the same nodeId";
+        await earlier.WaitUntilAsync("the conflict is reported", async () => $"{(await earlier.GetAsync("/health")).Body["problems"]}".Contains(Conflict));
+        await later.WaitUntilAsync("the conflict is reported", async () => $"{(await later.GetAsync("/health")).Body["problems"]}".Contains(Conflict));
+        await OwnsAsync(earlier, LiveNode.Shards);
+        (starting.IsCompleted, earlier.Host.Ending.IsCompleted).ShouldBe((false, false));
+
         await earlier.Host.StopAsync();
+        await starting.EventuallyAsync();
         await OwnsAsync(later, LiveNode.Shards);
         later.Host.Ending.IsCompleted.ShouldBeFalse();
         later.Host.Connections!.Registrar.Rows.Single().Entry.Session.ShouldBe(later.Host.Connections!.Registrar.Session);
@@ -228,13 +233,5 @@ public sealed class ClusterNodeTests : IDisposable
             return condition(events);
         });
         return events;
-    }
-
-    /// <summary>The system clock with an offset on the time of day. Timers and timestamps are not affected.</summary>
-    private sealed class AdjustableWallClock : TimeProvider
-    {
-        public TimeSpan Offset { get; set; }
-
-        public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + Offset;
     }
 }

@@ -34,9 +34,14 @@ public class FastFailoverTests
     {
         await using var members = await StartAsync(Three);
         await members.AdvanceAsync(TimeSpan.FromSeconds(4));
-        members["three"].Store.IsUnavailable = true;
+        foreach (var node in Three) members[node].Store.IsUnavailable = true;
+        members["three"].Probes.Clear();
         await Task.WhenAll(members["one"].KillAsync().AsTask(), members["two"].KillAsync().AsTask());
+        await members["three"].Probes.WaitUntil(probes => probes.Where(probe => probe.State == PortState.Closed).DistinctBy(probe => probe.Node).Count() == 2);
+        await members["three"].AwaitBrokerCheckAsync();
         members["three"].Store.IsUnavailable = false;
+        await members["three"].AwaitBrokerCheckAsync();
+        members["three"].Log.Of("MemberEnded").ShouldBeEmpty("a firewall could have closed the ports");
 
         await members.AdvanceAsync(TimeSpan.FromSeconds(8));
         await members.AwaitShared("three");
@@ -65,15 +70,16 @@ public class FastFailoverTests
     }
 
     [Theory]
-    [InlineData(PortState.Silent)]
-    [InlineData(PortState.Closed)]
-    internal async Task A_member_that_can_no_longer_connect_to_any_running_member_removes_none(PortState found)
+    [InlineData(PortState.Silent, PortState.Silent)]
+    [InlineData(PortState.Closed, PortState.Silent)]
+    [InlineData(PortState.Closed, PortState.Closed)]
+    internal async Task A_member_that_can_no_longer_connect_to_any_running_member_removes_none(PortState atTwo, PortState atThree)
     {
         await using var members = await StartAsync(Three);
         var one = members["one"];
-        one.Firewall["two"] = one.Firewall["three"] = found;
+        (one.Firewall["two"], one.Firewall["three"]) = (atTwo, atThree);
         one.LoseConnection();
-        await one.Probes.WaitUntil(probes => probes.Count(probe => probe.State == found) >= 2);
+        await one.Probes.WaitUntil(probes => probes.Count(probe => probe.State != PortState.Open) >= 2);
 
         await members.AdvanceAsync(TimeSpan.FromSeconds(20));
         await one.AwaitBrokerCheckAsync();

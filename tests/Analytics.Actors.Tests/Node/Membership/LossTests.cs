@@ -185,7 +185,7 @@ public class LossTests
         await members.ExchangeBrokerStatusAsync();
         await members.AdvanceAsync(TimeSpan.FromSeconds(5));
         await members.AwaitShared("one");
-        (await two.Log.WaitFor("MemberRemoved")).ShouldContain("this node cannot reach any Kafka broker, but other nodes can");
+        (await two.Log.WaitFor("MemberRemoved")).ShouldContain("this node cannot reach any Kafka broker, or its fetches get no response, while other nodes can");
         two.WithoutBrokers = TimeSpan.Zero;
         await members.AwaitShared("one", "two");
 

@@ -61,7 +61,7 @@ public class NodeTransportTests
 
         await Waiting.UntilAsync(async () => (await probe.RunAsync(entry, default)).IsOpen, () => Task.FromResult("the port is open"));
         await Waiting.UntilAsync(
-            async () => await probe.RunAsync(entry with { Certificate = "other" }, default) == new PortStatus(PortState.Closed, "another process listens on this port"),
+            async () => await probe.RunAsync(entry with { Certificate = "other" }, default) is { State: PortState.Closed, Error: "another process listens on this port" },
             () => Task.FromResult("the port has another certificate"));
         one.Log.Of("StrangerRefused").ShouldBeEmpty();
 

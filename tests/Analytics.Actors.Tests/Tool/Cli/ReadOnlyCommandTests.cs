@@ -189,7 +189,7 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
             [new MemberView("akka.tcp://analytics@10.0.0.1:8002#a", "up", true, true, false)]);
         nodes.Select(line => ((string)line!["node"]!, (string)line["state"]!)).ShouldBe([("a", "running"), ("b", "vanished"), ("c", "left")]);
         nodes[0]!.ToJsonString()
-            .ShouldBe("""{"node":"a","address":"http://10.0.0.1:8000","version":"1.0.0","roles":["router","shard","api"],"state":"running","shards":3,"records_per_second":12.3,"calls_running":2,"cpu":0.25,"memory_bytes":100000000,"configuration_version":7,"started":1763000000000,"age_seconds":0.5,"member_address":"akka.tcp://analytics@10.0.0.1:8002#a","member":"up","reachable":true,"leader":true,"oldest":false}""");
+            .ShouldBe("""{"node":"a","address":"http://10.0.0.1:8000","version":"1.0.0","roles":["router","shard","api"],"state":"running","shards":3,"records_per_second":12.3,"calls_running":2,"cpu":0.25,"memory_bytes":100000000,"configuration_version":7,"started":1763000000000,"age_seconds":0.5,"member_address":"akka.tcp://analytics@10.0.0.1:8002#a","member":"up","reachable":true,"leader":true,"oldest":false,"problem":null}""");
     }
 
     [Fact]

@@ -4,7 +4,7 @@ using Analytics.Actors.Node.Membership.Joining;
 using Analytics.Actors.Node.Membership.Peers;
 using Analytics.Actors.Tests.Node.Hosting;
 
-namespace Analytics.Actors.Tests.Node.Membership.Rules;
+namespace Analytics.Actors.Tests.Node.Membership.Joining;
 
 /// <summary>Checks when a starting process may take a node id that has a row.</summary>
 public class NodeIdCheckTests

@@ -3,7 +3,7 @@ using Analytics.Actors.Node.Membership;
 using Analytics.Actors.Simulation;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace Analytics.Actors.Tests.Node.Membership.Rules;
+namespace Analytics.Actors.Tests.Node.Membership;
 
 /// <summary>A store and its nodes on virtual time, without actor systems. A node sends a heartbeat only when the test says so.</summary>
 internal sealed class Registrars
@@ -22,9 +22,9 @@ internal sealed class Registrars
     public MemoryCheckpointStore Database { get; }
 
     /// <summary>Creates a node whose member address is its id.</summary>
-    public ClusterRegistrar Add(string node, string machine = "10.0.0.1", IClusterStore? store = null, TimeProvider? time = null) => new(
+    public ClusterRegistrar Add(string node, string machine = "10.0.0.1", IClusterStore? store = null, TimeProvider? time = null, string role = "shard") => new(
         store ?? Database,
-        new NodeIdentity(node, "1.2.3", ["shard"], Time.GetUtcNow(), () => "", () => Task.FromResult(default(NodeStats))) { Machine = machine },
+        new NodeIdentity(node, "1.2.3", [role], Time.GetUtcNow(), () => "", () => Task.FromResult(default(NodeStats))) { Machine = machine },
         time ?? Time, NullLogger.Instance)
     {
         Member = MemberEntry.None with { Address = node },

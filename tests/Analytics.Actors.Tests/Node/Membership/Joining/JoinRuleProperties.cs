@@ -2,7 +2,7 @@ using Analytics.Actors.Node.Membership;
 using Analytics.Actors.Node.Membership.Joining;
 using Analytics.Actors.Node.Membership.Peers;
 
-namespace Analytics.Actors.Tests.Node.Membership.Rules;
+namespace Analytics.Actors.Tests.Node.Membership.Joining;
 
 /// <summary>Lets nodes join at the same time on random networks, with their probes ending in random order.</summary>
 public class JoinRuleProperties

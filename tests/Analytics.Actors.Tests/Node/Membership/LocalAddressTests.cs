@@ -1,7 +1,7 @@
 using System.Net;
 using Analytics.Actors.Node.Membership;
 
-namespace Analytics.Actors.Tests.Node.Membership.Rules;
+namespace Analytics.Actors.Tests.Node.Membership;
 
 /// <summary>Checks which address a node advertises.</summary>
 public class LocalAddressTests
@@ -21,6 +21,9 @@ public class LocalAddressTests
         using var certificate = NodeCertificate.Create("node");
         var setup = new TransportSetup(TransportSetup.AnyAddress, () => host, 0, certificate, 1_024, (_, _) => Task.FromResult(false));
         setup.HasMovedFrom(setup.FindPublicHost()).ShouldBeFalse("a configured address need not be local");
+
+        host = "VM-1.example.org";
+        setup.HasMovedFrom(new Akka.Actor.Address("tcp", "analytics", setup.FindPublicHost(), 8002).Host!).ShouldBeFalse();
 
         host = "fd18::11";
         setup.HasMovedFrom("192.0.2.1").ShouldBeTrue();

@@ -4,7 +4,7 @@ using Analytics.Actors.Node.Membership;
 using Analytics.Actors.Node.Membership.Heartbeats;
 using Analytics.Actors.Tests.Node.Hosting;
 
-namespace Analytics.Actors.Tests.Node.Membership.Rules;
+namespace Analytics.Actors.Tests.Node.Membership.Heartbeats;
 
 /// <summary>Checks that a node is alive exactly while its heartbeat changes, whatever the wall clocks show.</summary>
 public class LivenessTests

@@ -1,6 +1,6 @@
 using Analytics.Actors.Node.Membership;
 
-namespace Analytics.Actors.Tests.Node.Membership.Rules;
+namespace Analytics.Actors.Tests.Node.Membership;
 
 /// <summary>Checks how long a node stays out after it has lost the brokers.</summary>
 public class BrokerStandbyTests
@@ -36,6 +36,19 @@ public class BrokerStandbyTests
         standby.TryReturn().ShouldBeFalse();
         await cluster.RunAsync(8, node);
         standby.TryReturn().ShouldBeTrue();
+    }
+
+    [Fact]
+    public async Task A_node_keeps_its_shards_if_only_a_node_without_shards_has_brokers()
+    {
+        var api = cluster.Add("api", role: "api");
+        api.Member = api.Member with { HasBrokers = true };
+        silence = TimeSpan.FromMinutes(1);
+        for (var check = 0; check < 3; check++)
+        {
+            await cluster.RunAsync(6, api, node);
+            (await standby.MustLeaveAsync(default)).ShouldBeFalse();
+        }
     }
 
     private async Task LoseAsync()
