@@ -59,7 +59,8 @@ if [ ${#remote[@]} -gt 0 ]; then
   $starts || arguments+=(--no-start)
   for host in "${remote[@]}"; do
     say "== $host"
-    tar -C "$built" -cz . | ssh "$host" 'rm -rf .analytics-build && mkdir -p .analytics-build && tar -xz -C .analytics-build'
+    tar -C "$built" -cz . | ssh "$host" 'rm -rf .analytics-build && mkdir -p .analytics-build && tar -xz -C .analytics-build' ||
+      fail "Cannot copy the build to $host. The remaining hosts were not changed."
     # Pass the settings on standard input, so that secrets do not appear in the process list.
     order=$(printf 'export KAFKA_BOOTSTRAP_SERVERS=%q DATABASE_URL=%q\nexec .analytics-build/deploy/scripts/deploy.sh --build .analytics-build%s' \
       "${KAFKA_BOOTSTRAP_SERVERS-}" "${DATABASE_URL-}" "$(printf ' %q' "${arguments[@]}")")
@@ -73,7 +74,8 @@ fi
 require_root
 require_systemd
 require_command curl curl
-if ! $starts && systemctl is-active --quiet "$unit"; then
+# A node that waits for its cluster is still "activating".
+if ! $starts && [[ $(systemctl show --property=ActiveState --value "$unit") == activ* ]]; then
   fail "The service is running, so --no-start would stop it. Run deploy.sh without --no-start, or stop the service first."
 fi
 "$here/setup-user.sh"

@@ -50,7 +50,13 @@ carry_out() {
       systemctl status --no-pager --lines 0 "$unit"
       ;;
     logs) journalctl --unit "$unit" --output cat "$@" ;;
-    health) "$program/analytics" cluster status "$@" ;;
+    health)
+      if [ -z "${ANALYTICS_TOKEN-}" ] && [ -r "$configuration/secrets/ops" ]; then
+        ANALYTICS_TOKEN=$(cat "$configuration/secrets/ops")
+        export ANALYTICS_TOKEN
+      fi
+      "$program/analytics" cluster status "$@"
+      ;;
     backup)
       require_root
       local file=${1:-$backups/$(date -u +%Y-%m-%dT%H-%M-%SZ)}

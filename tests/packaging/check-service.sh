@@ -156,6 +156,7 @@ on bash -c 'mkdir -p /root/.ssh && ssh-keygen -q -t ed25519 -N "" -f /root/.ssh/
 step "deploy over SSH" 0 "healthy: " on /srv/build/deploy/scripts/deploy.sh --remote-host 127.0.0.1
 step "remote access creates tokens" 0 "secrets/ops" on /srv/build/deploy/scripts/deploy.sh --enable-remote
 step "a request without a token is rejected" 0 401 on curl --silent --output /dev/null --write-out '%{http_code}' http://127.0.0.1:8000/api/v1/status
+step "the health command uses the operators' token" 0 "16 of 16 running" on "$scripts/manage-service.sh" health
 step "an unknown command is rejected" 2 "Invalid argument" on "$scripts/manage-service.sh" dance
 step "uninstalling keeps the data" 0 "Uninstalled. Kept:" on "$scripts/manage-service.sh" uninstall
 
