@@ -60,25 +60,24 @@ public sealed class DeadConnectionTests(PostgreSqlServer server) : IClassFixture
         (await QueryAsync("SELECT pg_backend_pid()")).ShouldNotBe(idle);
     }
 
+    // On a busy machine, Npgsql's pause of 10 s can end between the two queries.
     [Fact]
-    public async Task The_history_does_not_wait_for_a_silent_host_in_every_query()
-    {
-        using var silent = new TcpListener(IPAddress.Loopback, 0);
-        // The kernel drops further connection requests when the backlog is full.
-        silent.Start(backlog: 0);
-        using var filling = new TcpClient();
-        await filling.ConnectAsync((IPEndPoint)silent.LocalEndpoint);
-        using var database = JournalDatabase.At(new StoreOptions { Url = $"{server.NewSchema()};Host={silent.LocalEndpoint},127.0.0.1:{server.Port}" });
+    public Task The_history_does_not_try_a_silent_host_in_every_query() =>
+        Waiting.UntilAsync(SkipsSilentHostAsync, () => Task.FromResult("a query skips the host that was silent in the previous query"));
 
-        // A query that tries the silent host takes at least 3 s. On a busy machine, other queries can be slow too.
-        await Waiting.UntilAsync(
-            async () =>
-            {
-                var query = System.Diagnostics.Stopwatch.StartNew();
-                var failure = await Record.ExceptionAsync(() => database.QueryAsync("SELECT 1", [], _ => true, default));
-                return failure is null && query.Elapsed < TimeSpan.FromSeconds(2);
-            },
-            () => Task.FromResult("a query succeeds without waiting for the silent host"));
+    private async Task<bool> SkipsSilentHostAsync()
+    {
+        // The kernel drops connection requests while the backlog is full.
+        using var first = new TcpListener(IPAddress.Loopback, 0);
+        first.Start(backlog: 0);
+        using var filling = new TcpClient();
+        await filling.ConnectAsync((IPEndPoint)first.LocalEndpoint);
+        using var database = JournalDatabase.At(new StoreOptions { Url = $"{server.NewSchema()};Host={first.LocalEndpoint},127.0.0.1:{server.Port}" });
+        Task<Exception?> QueryAsync() => Record.ExceptionAsync(() => database.QueryAsync("SELECT 1", [], _ => true, default));
+
+        await QueryAsync();
+        using var accepted = await first.AcceptSocketAsync();
+        return await QueryAsync() is null && !first.Pending();
     }
 
     private static async Task<long> BackendAsync(PostgreSqlCheckpointStore store) =>
