@@ -122,6 +122,7 @@ internal sealed class ClusterSystem : IAsyncDisposable
             foreach (var hosted in services.GetServices<IHostedService>()) await hosted.StartAsync(CancellationToken.None).ConfigureAwait(false);
             var started = new ClusterSystem(services, system, application, settings);
             system.ActorOf(Props.Create<MemberListener>(started));
+            system.ActorOf(Props.Create<StaleShardHomes>());
             return started;
         }
         catch

@@ -1,3 +1,5 @@
+using Analytics.Actors.Core.Protocol;
+
 namespace Analytics.Actors.Tests.Node.Membership;
 
 /// <summary>Checks that the cluster continues when nodes disappear, or lose their connection to other nodes, the store or the brokers.</summary>
@@ -129,6 +131,25 @@ public class LossTests
         await members.AwaitShared("one");
         silence.SetResult();
         await members.AwaitShared("one", "two");
+    }
+
+    [Fact]
+    public async Task Shards_move_although_a_region_still_has_the_removed_member_as_their_home()
+    {
+        await using var members = new Members();
+        var one = await members.StartAsync("one");
+        var two = await members.StartAsync("two");
+        await members.AwaitShared("one", "two");
+        for (var shard = 0; shard < Members.Shards; shard++) one.Membership.Send(new ShardMessage { To = shard });
+        await members.Events.WaitUntil(seen => seen.Count(notification => notification.What == "heard 0") == Members.Shards);
+        await one.MissNextRemovalAsync();
+        await one.DropMessagesAsync(two);
+
+        two.Store.IsUnavailable = true;
+        await members.AdvanceAsync(StoreOutage);
+
+        await members.AwaitShared("one");
+        one.Log.Of("MemberRemoved").ShouldBeEmpty();
     }
 
     [Fact]

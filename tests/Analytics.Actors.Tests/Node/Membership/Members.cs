@@ -53,7 +53,7 @@ internal sealed class Members : IAsyncDisposable
         foreach (var notification in seen)
         {
             if (notification.What == "assigned") owners[notification.Shard] = notification.Node;
-            else if (notification.What != "revoked" && owners[notification.Shard] == notification.Node) owners[notification.Shard] = "";
+            else if (notification.What is "released" or "lost" && owners[notification.Shard] == notification.Node) owners[notification.Shard] = "";
         }
 
         return owners;
@@ -268,6 +268,17 @@ internal sealed class Member : IShardOwner, IAsyncDisposable
 
     /// <summary>Stops the shard coordinator if this is the oldest member. Nothing restarts it.</summary>
     public void StopPlacing() => system!.ActorSelection("/system/sharding/shardsCoordinator").Tell(PoisonPill.Instance);
+
+    /// <summary>
+    /// Makes the shard region miss Akka's announcement that a member is gone, as if the region had learned that member's shards just after it. Call
+    /// this when the region has sent a message to the member.
+    /// </summary>
+    public async Task MissNextRemovalAsync()
+    {
+        var region = await system!.ActorSelection("/system/sharding/shards").ResolveOne(Waiting.Timeout);
+        var topic = Type.GetType("Akka.Event.AddressTerminatedTopic, Akka", throwOnError: true)!;
+        topic.GetMethod("Unsubscribe")!.Invoke(topic.GetMethod("Get")!.Invoke(null, [system]), [region]);
+    }
 
     /// <summary>Completes when this member sees the next node that wants to join.</summary>
     public async Task WaitForJoinAsync()
