@@ -8,6 +8,7 @@ using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Devices;
 using Analytics.Actors.Core.Windows.Values;
 using Analytics.Actors.Tests.Core.Pipeline;
+using Analytics.Actors.Tests.Workshop.Bench;
 using static Analytics.Actors.Tests.Charging.Ocpp.OcppFrames;
 
 namespace Analytics.Actors.Tests.Charging.Ocpp;
@@ -22,17 +23,24 @@ public sealed class OcppCostTests
         var pipeline = PipelineFiles.Valid("""
             { "topics": { "P": { "source": "f", "ocpp": "power" }, "S": { "source": "f", "ocpp": "sessions" } }, "modules": { "m": { "topics": ["P", "S"] } } }
             """);
-        var window = new ChargerWindow(new WindowContext(pipeline.DeviceWindows.Values.Single(), LocalClock.Utc, 0, new ItemPool(), new StateWriter()));
-        var output = new CountingOutput();
-        Receive(0, Bytes(Start(0, 1, 1000)));
-        if (hasResults) Receive(0, Bytes(Result(7)));
         var frames = Enumerable.Range(0, 60).Select(minute => Bytes(Meter(minute, 1, 7, Wh(1000 + 100 * minute), Watts(6000)))).ToArray();
-        for (var minute = 0; minute < 25; minute++) Receive(minute, frames[minute]);
-        var rowBytes = window.Save().Length;
+        ChargerWindow window = null!;
+        CountingOutput output = null!;
+        var rowBytes = 0;
 
-        var before = GC.GetAllocatedBytesForCurrentThread();
-        for (var minute = 25; minute < 60; minute++) Receive(minute, frames[minute]);
-        var allocated = GC.GetAllocatedBytesForCurrentThread() - before;
+        var allocated = Allocation.OfPrepared(() =>
+        {
+            window = new ChargerWindow(new WindowContext(pipeline.DeviceWindows.Values.Single(), LocalClock.Utc, 0, new ItemPool(), new StateWriter()));
+            output = new CountingOutput();
+            Receive(0, Bytes(Start(0, 1, 1000)));
+            if (hasResults) Receive(0, Bytes(Result(7)));
+            for (var minute = 0; minute < 25; minute++) Receive(minute, frames[minute]);
+            rowBytes = window.Save().Length;
+            return () =>
+            {
+                for (var minute = 25; minute < 60; minute++) Receive(minute, frames[minute]);
+            };
+        });
 
         allocated.ShouldBe(0);
         window.Save().Length.ShouldBeLessThanOrEqualTo(Math.Min(rowBytes + 8, 1_000));

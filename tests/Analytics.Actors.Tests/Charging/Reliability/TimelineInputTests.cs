@@ -7,6 +7,7 @@ using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Shaping;
 using Analytics.Actors.Samples;
 using Analytics.Actors.Tests.Core.Pipeline;
+using Analytics.Actors.Tests.Workshop.Bench;
 using static Analytics.Actors.Tests.Charging.Ocpp.OcppFrames;
 
 namespace Analytics.Actors.Tests.Charging.Reliability;
@@ -58,18 +59,17 @@ public sealed class TimelineInputTests
     [Fact]
     public void A_change_and_a_call_that_reads_the_current_state_allocate_the_same_for_a_long_timeline()
     {
-        AllocatedBytes(days: 1);
-
         AllocatedBytes(days: 399).ShouldBeLessThan(AllocatedBytes(days: 9) + 2_000);
 
-        static long AllocatedBytes(int days)
+        static long AllocatedBytes(int days) => Allocation.OfPrepared(() =>
         {
             var window = WindowOf(days);
-            var before = GC.GetAllocatedBytesForCurrentThread();
-            Apply(window, (days * 1440) - 100, "occupied");
-            Call(new StationGuidance(), window.Shape()!);
-            return GC.GetAllocatedBytesForCurrentThread() - before;
-        }
+            return () =>
+            {
+                Apply(window, (days * 1440) - 100, "occupied");
+                Call(new StationGuidance(), window.Shape()!);
+            };
+        });
     }
 
     // Each day has two outages.
