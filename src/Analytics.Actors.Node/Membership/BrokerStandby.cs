@@ -82,7 +82,7 @@ internal sealed class BrokerStandby(ClusterRegistrar registrar, Func<TimeSpan?> 
     private bool OthersHaveBrokers() => MembersWithBrokers().Any(member => member.Cluster == registrar.Member.Cluster);
 
     // Only a node that runs shards can take them over, and only its fetches show whether that would help.
-    private IEnumerable<MemberEntry> MembersWithBrokers() => registrar.Rows.Where(row => row.IsAlive).Select(row => row.Entry)
-        .Where(other => other.Session != registrar.Session && other.Roles.Contains(ClusterSystem.ShardRole) && other.Member.HasBrokers)
+    private IEnumerable<MemberEntry> MembersWithBrokers() => registrar.LiveOthers
+        .Where(other => other.Roles.Contains(ClusterSystem.ShardRole) && other.Member.HasBrokers)
         .Select(other => other.Member);
 }

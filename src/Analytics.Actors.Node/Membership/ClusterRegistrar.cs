@@ -114,6 +114,9 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
     /// <summary>The rows last read from the store, with their current ages. Empty before the first heartbeat completes.</summary>
     public IReadOnlyList<NodeRow> Rows => watch.Rows;
 
+    /// <summary>The entries of all other processes with recent heartbeats.</summary>
+    public IEnumerable<NodeEntry> LiveOthers => Rows.Where(row => row.IsAlive && row.Entry.Session != session).Select(row => row.Entry);
+
     /// <summary>The time since the last successful heartbeat, or null if none has succeeded.</summary>
     public TimeSpan? Age => watch.Age;
 

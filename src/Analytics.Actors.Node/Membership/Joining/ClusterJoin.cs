@@ -141,14 +141,12 @@ internal sealed class ClusterJoin(
     }
 
     // Finds a node with an incompatible protocol. Of two nodes that start at the same time, the one with the older protocol proceeds.
-    private NodeEntry? FindIncompatible() => LiveOthers().FirstOrDefault(other =>
+    private NodeEntry? FindIncompatible() => registrar.LiveOthers.FirstOrDefault(other =>
         other.Member.Protocol < MemberEntry.CurrentProtocol || (other.Member.Protocol > MemberEntry.CurrentProtocol && other.Member.Cluster.Length > 0));
-
-    private IEnumerable<NodeEntry> LiveOthers() => registrar.Rows.Where(row => row.IsAlive && row.Entry.Session != registrar.Session).Select(row => row.Entry);
 
     private async Task<Attempt> AskMembersAsync()
     {
-        var members = LiveOthers().Where(other => other.Member.Cluster == cluster).ToList();
+        var members = registrar.LiveOthers.Where(other => other.Member.Cluster == cluster).ToList();
         if (!isLogged) logger.NodeJoining(members.Count == 0 ? "a node that is starting" : string.Join(", ", members.Select(member => member.Node)));
         isLogged = true;
         List<Address> addresses =
