@@ -46,16 +46,13 @@ internal static class ConfigCheck
         static List<CheckLine> CheckMachine(NodeOptions options) => MachineCheck.RunAsync(options, TimeProvider.System, default).GetAwaiter().GetResult();
     }
 
-    /// <summary>Checks the pipeline file and the node configuration, which is read with this process's environment.</summary>
+    /// <summary>Checks the pipeline file and the node configuration, which is read with the given environment.</summary>
     /// <param name="pipelinePath">Null selects the node's pipeline.</param>
     /// <param name="nodeConfigPath">Null selects the configuration that a node started here would use.</param>
-    /// <returns>0, or 2 if there are problems.</returns>
-    public static int Run(string? pipelinePath, string? nodeConfigPath, bool json, TextWriter output, TextWriter error) =>
-        Run(pipelinePath, nodeConfigPath, NodeConfiguration.ProcessEnvironment(), json, output, error);
-
     /// <param name="settings">The overrides of the node configuration.</param>
-    /// <param name="connect">Checks the machine if the configuration is valid. A failed check makes the result 1.</param>
-    internal static int Run(
+    /// <param name="connect">Checks the machine if the configuration is valid.</param>
+    /// <returns>0, 1 if a check of the machine has failed, or 2 if there are problems.</returns>
+    public static int Run(
         string? pipelinePath, string? nodeConfigPath, IReadOnlyDictionary<string, string> environment, bool json, TextWriter output, TextWriter error,
         IReadOnlyList<string>? settings = null, Func<NodeOptions, List<CheckLine>>? connect = null)
     {

@@ -63,7 +63,7 @@ internal static class PipelineFiles
     {
         using var output = new StringWriter();
         using var error = new StringWriter();
-        var exitCode = ConfigCheck.Run(file, null, json, output, error);
+        var exitCode = ConfigCheck.Run(file, null, new Dictionary<string, string>(), json, output, error);
         return new CheckRun(file, exitCode, output.ToString(), error.ToString());
     }
 }

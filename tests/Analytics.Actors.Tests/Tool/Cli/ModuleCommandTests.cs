@@ -64,7 +64,7 @@ public sealed class ModuleCommandTests : IDisposable
         tried.Error.ShouldContain("Cannot load module bad: ModuleNotFoundError: No module named 'nothing_like_it' (bad.py:1, in <module>); install the package for /");
         tried.Error.ShouldContain("the node's code.pythons");
         using var error = new StringWriter();
-        ConfigCheck.Run(pipeline, null, false, TextWriter.Null, error).ShouldBe(2);
+        ConfigCheck.Run(pipeline, null, new Dictionary<string, string>(), false, TextWriter.Null, error).ShouldBe(2);
         error.ToString().Trim()
             .ShouldStartWith($"{pipeline}: modules.bad.code: value \"python:bad:bad\": ModuleNotFoundError: No module named 'nothing_like_it' (bad.py:1, in "
                 + $"<module>); install the package for /");

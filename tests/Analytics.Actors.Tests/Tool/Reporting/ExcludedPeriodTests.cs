@@ -131,7 +131,7 @@ public sealed class ExcludedPeriodTests : IDisposable
     {
         var pipeline = files.Write("pipeline.json", [$$"""{ "timeZone": "Europe/Berlin", "fleet": { {{fleet}} }, {{Pipeline}} }"""]);
         using var output = new StringWriter();
-        ConfigCheck.Run(pipeline, null, json: false, output, output);
+        ConfigCheck.Run(pipeline, null, new Dictionary<string, string>(), json: false, output, output);
         return output.ToString();
     }
 
