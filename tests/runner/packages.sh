@@ -14,9 +14,11 @@ have_package() { # have_package PACKAGE: looks for its content, so that a progra
     # The help lists the installed themes.
     mkdocs-material) have_module material || [[ $(mkdocs build --help 2>/dev/null) == *material* ]] ;;
     default-jdk-headless) [ -n "${JAVA_HOME-}" ] || have_command javac ;;
+    libc6-dev) [ -f /usr/include/stdio.h ] ;;
     librdkafka1) /sbin/ldconfig -p | grep librdkafka.so.1 >/dev/null ;;
     dbus) have_command dbus-daemon ;;
     iproute2) have_command ip ;;
+    nftables) have_command nft ;;
     nodejs) have_command node ;;
     procps) have_command pgrep ;;
     prometheus) have_command promtool ;;

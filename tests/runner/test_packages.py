@@ -87,3 +87,16 @@ class PackageTests(unittest.TestCase):
         output, calls = self.run_script("tests/packaging/check-website.sh", typed="n\n")
         self.assertRegex(output, "skipped  website: needs the Debian packages: mkdocs")
         self.assertEqual([], calls)
+
+    @unittest.skipUnless(shutil.which("dpkg-query"), "needs dpkg")
+    def test_no_installed_package_counts_as_missing(self):
+        script = """
+            root=$PWD
+            . tests/runner/common.sh
+            . tests/runner/install.sh
+            find_missing $(for part in gate faults manual packaging; do packages_of $part; done)
+            echo "${missing[*]}"
+            """
+        missing = subprocess.check_output(["bash", "-c", script], cwd=CHECKOUT, text=True).split()
+        states = subprocess.check_output(["dpkg-query", "--show", "--showformat=${db:Status-Status} ${Package}\n"], text=True).splitlines()
+        self.assertEqual([], [package for package in missing if f"installed {package}" in states])
