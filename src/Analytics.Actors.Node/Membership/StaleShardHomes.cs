@@ -5,19 +5,21 @@ using Akka.Cluster;
 namespace Analytics.Actors.Node.Membership;
 
 /// <summary>
-/// Tells this node's shard regions and proxies again that a downed member is gone. Akka tells them only once, while the shard coordinator may still name
-/// that member as the home of a shard. A region that accepts such a home just then keeps it forever, and the shard gets no new owner.
+/// Repeats Akka's <c>AddressTerminated</c> for a downed member to this node's shard regions, proxies and coordinators. Akka publishes it once, and its remote
+/// watcher silently drops a watch that starts just then. An actor with such a watch keeps the member as the home of a shard, which then gets no new owner.
 /// </summary>
 internal sealed class StaleShardHomes : ReceiveActor, IWithTimers
 {
-    private static readonly TimeSpan[] RepeatAfter = [TimeSpan.FromMilliseconds(200), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(5)];
+    // The first repeat precedes the next action of the leader, which can admit the node's next incarnation. The later ones are for busy machines.
+    private static readonly TimeSpan[] RepeatAfter =
+        [TimeSpan.FromMilliseconds(20), TimeSpan.FromMilliseconds(200), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(5)];
 
     private readonly Cluster cluster = Cluster.Get(Context.System);
 
     public StaleShardHomes()
     {
         Receive<ClusterEvent.MemberRemoved>(removed => removed.PreviousStatus == MemberStatus.Down, ScheduleRepeats);
-        Receive<Repeat>(repeat => Announce(repeat.Address));
+        Receive<Repeat>(repeat => Send(repeat.Address));
         cluster.Subscribe(Self, ClusterEvent.SubscriptionInitialStateMode.InitialStateAsEvents, typeof(ClusterEvent.MemberRemoved));
     }
 
@@ -37,12 +39,15 @@ internal sealed class StaleShardHomes : ReceiveActor, IWithTimers
         }
     }
 
-    private void Announce(Address address)
+    private void Send(Address address)
     {
+        // The message would also end the watches on a new member with this address.
         var hasNextIncarnation = cluster.State.Members.Any(member => member.Address == address && member.Status != MemberStatus.Joining);
         if (hasNextIncarnation) return;
         var guardian = Context.System.Settings.Config.GetString("akka.cluster.sharding.guardian-name", "sharding");
-        Context.ActorSelection($"/system/{guardian}/*").Tell(AddressTerminated(address));
+        var message = AddressTerminated(address);
+        Context.ActorSelection($"/system/{guardian}/*").Tell(message);
+        Context.ActorSelection($"/system/{guardian}/*/singleton/coordinator").Tell(message);
     }
 
     private sealed record Repeat(Address Address, TimeSpan Delay);

@@ -51,7 +51,7 @@ internal static class ConfigCheck
     /// <param name="nodeConfigPath">Null selects the configuration that a node started here would use.</param>
     /// <param name="settings">The overrides of the node configuration.</param>
     /// <param name="connect">Checks the machine if the configuration is valid.</param>
-    /// <returns>0, 1 if a check of the machine has failed, or 2 if there are problems.</returns>
+    /// <returns>0 on success, 1 if a check of the machine has failed, or 2 if there are problems.</returns>
     public static int Run(
         string? pipelinePath, string? nodeConfigPath, IReadOnlyDictionary<string, string> environment, bool json, TextWriter output, TextWriter error,
         IReadOnlyList<string>? settings = null, Func<NodeOptions, List<CheckLine>>? connect = null)

@@ -133,8 +133,10 @@ public class LossTests
         await members.AwaitShared("one", "two");
     }
 
-    [Fact]
-    public async Task Shards_move_although_a_region_still_has_the_removed_member_as_their_home()
+    [Theory]
+    [InlineData("/system/sharding/shards")]
+    [InlineData("/system/sharding/shardsCoordinator/singleton/coordinator")]
+    public async Task Shards_move_although_an_actor_of_cluster_sharding_misses_the_removal(string path)
     {
         await using var members = new Members();
         var one = await members.StartAsync("one");
@@ -142,7 +144,7 @@ public class LossTests
         await members.AwaitShared("one", "two");
         for (var shard = 0; shard < Members.Shards; shard++) one.Membership.Send(new ShardMessage { To = shard });
         await members.Events.WaitUntil(seen => seen.Count(notification => notification.What == "heard 0") == Members.Shards);
-        await one.MissNextRemovalAsync();
+        await one.MissNextRemovalAsync(path);
         await one.DropMessagesAsync(two);
 
         two.Store.IsUnavailable = true;

@@ -269,15 +269,12 @@ internal sealed class Member : IShardOwner, IAsyncDisposable
     /// <summary>Stops the shard coordinator if this is the oldest member. Nothing restarts it.</summary>
     public void StopPlacing() => system!.ActorSelection("/system/sharding/shardsCoordinator").Tell(PoisonPill.Instance);
 
-    /// <summary>
-    /// Makes the shard region miss Akka's announcement that a member is gone, as if the region had learned that member's shards just after it. Call
-    /// this when the region has sent a message to the member.
-    /// </summary>
-    public async Task MissNextRemovalAsync()
+    /// <summary>Makes an actor that watches another member miss Akka's <c>AddressTerminated</c>, as if its watch had started just too late.</summary>
+    public async Task MissNextRemovalAsync(string path)
     {
-        var region = await system!.ActorSelection("/system/sharding/shards").ResolveOne(Waiting.Timeout);
+        var watcher = await system!.ActorSelection(path).ResolveOne(Waiting.Timeout);
         var topic = Type.GetType("Akka.Event.AddressTerminatedTopic, Akka", throwOnError: true)!;
-        topic.GetMethod("Unsubscribe")!.Invoke(topic.GetMethod("Get")!.Invoke(null, [system]), [region]);
+        topic.GetMethod("Unsubscribe")!.Invoke(topic.GetMethod("Get")!.Invoke(null, [system]), [watcher]);
     }
 
     /// <summary>Completes when this member sees the next node that wants to join.</summary>
