@@ -28,6 +28,9 @@ internal static class StoreChecks
         $"Cannot migrate {database} to schema version {Migrations.Latest} yet: {blocker}. Running nodes are not affected. "
         + "Wait for the transaction to end, or end it.");
 
+    public static MigrationBlockedException SchemaLocked(string database) => new(
+        $"Another node or a store command is migrating or changing {database}. This takes longer for a large store. Wait until it has finished.");
+
     public static void RequireSamePins(string database, string pinnedGroup, long pinnedShardCount, string group, int shardCount)
     {
         if (pinnedGroup != group)

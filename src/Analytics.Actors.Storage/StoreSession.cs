@@ -56,8 +56,8 @@ internal abstract class StoreSession
     public abstract ValueTask SendAsync();
 
     /// <summary>Takes the exclusive lock for changing the schema or the pinned settings. The lock is held until the transaction ends.</summary>
-    /// <param name="isStart">True if a node is starting. The node then waits for as long as another node's migration takes.</param>
-    public abstract ValueTask LockSchemaAsync(bool isStart);
+    /// <exception cref="MigrationBlockedException">Another process holds the lock for long, as during the migration of a large store.</exception>
+    public abstract ValueTask LockSchemaAsync();
 
     /// <summary>Throws if nodes are connected to the database.</summary>
     /// <param name="mayForce">True if the operator command can be forced, which the message then mentions.</param>

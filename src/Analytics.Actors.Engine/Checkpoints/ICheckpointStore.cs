@@ -338,7 +338,7 @@ internal sealed class StoreRefusedException(string message) : Exception(message)
 }
 
 /// <summary>Nodes of an incompatible release or other database sessions block a migration. The store can be opened after they have ended.</summary>
-internal sealed class MigrationBlockedException(string message) : Exception(message);
+internal sealed class MigrationBlockedException(string message) : StoreUnavailableException(message);
 
 /// <summary>Helper operations built on the methods of the store interface.</summary>
 internal static class CheckpointStoreExtensions

@@ -35,6 +35,8 @@ internal static class MigrationLocks
         try
         {
             session.Add($"SET LOCAL lock_timeout = '{Wait}'");
+            // The role or the server may have limits that a migration of a large table exceeds. The second one exists from PostgreSQL 17 on.
+            session.Lock("SELECT set_config(name, '0', true) FROM pg_settings WHERE name IN ('statement_timeout', 'transaction_timeout')");
             if (existing.Count > 0) session.Lock($"LOCK TABLE {names} IN ACCESS EXCLUSIVE MODE");
             await session.SendAsync().ConfigureAwait(false);
         }

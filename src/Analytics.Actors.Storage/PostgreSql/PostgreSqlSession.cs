@@ -103,11 +103,17 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
         }
     }
 
-    public override async ValueTask LockSchemaAsync(bool isStart)
+    public override async ValueTask LockSchemaAsync()
     {
-        if (isStart) Add("SET LOCAL lock_timeout = 0");
         Lock($"SELECT pg_advisory_xact_lock({SchemaLock})");
-        await RequireUtf8Async().ConfigureAwait(false);
+        try
+        {
+            await RequireUtf8Async().ConfigureAwait(false);
+        }
+        catch (PostgresException failure) when (failure.SqlState == PostgresErrorCodes.LockNotAvailable)
+        {
+            throw StoreChecks.SchemaLocked(place);
+        }
     }
 
     /// <exception cref="StoreRefusedException">The database has another encoding.</exception>
@@ -141,14 +147,17 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
 
     public override ValueTask LockTablesAsync(IReadOnlyList<string> tables) => MigrationLocks.TakeAsync(this, tables);
 
-    public override ValueTask ApplyAsync(Migration step) => RunAsync(step.PostgreSql);
+    // Building an index takes as long as its table is large. A timeout would undo the work at every start.
+    public override ValueTask ApplyAsync(Migration step) => RunAsync(step.PostgreSql, timeoutSeconds: 0);
 
     /// <summary>Runs a script of several statements, which a batch does not accept as one command.</summary>
-    public async ValueTask RunAsync(string sql)
+    /// <param name="timeoutSeconds">Replaces the connection's command timeout. Zero means no limit.</param>
+    public async ValueTask RunAsync(string sql, int? timeoutSeconds = null)
     {
         await SendAsync().ConfigureAwait(false);
         await using var command = connection.CreateCommand();
         command.CommandText = sql;
+        command.CommandTimeout = timeoutSeconds ?? connection.CommandTimeout;
         await command.ExecuteNonQueryAsync(CancellationToken.None).ConfigureAwait(false);
     }
 

@@ -37,18 +37,7 @@ public sealed class PostgreSqlMigrationTests(PostgreSqlServer server) : Migratio
     [Fact]
     public async Task A_migration_names_the_session_that_blocks_it_and_does_not_queue_in_front_of_running_nodes()
     {
-        await UseAsync(async session =>
-        {
-            await session.ApplyAsync(Migrations.VersionTable);
-            foreach (var migration in Migrations.All.Take(Migrations.ChangeLog))
-            {
-                await session.ApplyAsync(migration);
-                session.Add("INSERT INTO schema_version (version, name, applied_by) VALUES ($1, '', '')", migration.Number);
-            }
-
-            await session.SendAsync();
-            return true;
-        });
+        await CreateAsync(Migrations.ChangeLog);
         await using var backup = new NpgsqlConnection($"{schema};Application Name=pg_dump;Pooling=false");
         await backup.OpenAsync();
         await using var transaction = await backup.BeginTransactionAsync();
@@ -62,4 +51,57 @@ public sealed class PostgreSqlMigrationTests(PostgreSqlServer server) : Migratio
         await transaction.CommitAsync();
         (await OpenAsync()).SchemaVersion.ShouldBe(Migrations.Latest);
     }
+
+    [Fact]
+    [Trait("Tier", "Gate")]
+    public async Task A_migration_outlasts_the_timeouts_of_the_client_and_the_server_while_other_nodes_wait()
+    {
+        await CreateAsync(Migrations.Latest - 1);
+        await using var gate = new NpgsqlConnection($"{schema};Pooling=false");
+        await gate.OpenAsync();
+        // The trigger stands for the build of a large index. It fires only in this schema, and waits for the test.
+        var trigger = $"slow_{Guid.NewGuid():n}";
+        var key = gate.ProcessID;
+        await RunAsync(gate, $"""
+            SELECT pg_advisory_lock({key});
+            CREATE FUNCTION {trigger}() RETURNS event_trigger LANGUAGE plpgsql SET lock_timeout = 0 AS $$ BEGIN
+                IF current_setting('application_name') = '{trigger}' THEN PERFORM pg_advisory_xact_lock({key}); END IF;
+            END $$;
+            CREATE EVENT TRIGGER {trigger} ON ddl_command_start WHEN TAG IN ('ALTER TABLE') EXECUTE FUNCTION {trigger}()
+            """);
+        var timeout = TimeSpan.FromSeconds(3);
+        var address = PostgreSqlAddress.Parse($"{schema};Application Name={trigger};Options=-c statement_timeout={timeout.TotalMilliseconds}");
+        await using var first = new PostgreSqlCheckpointStore(address, PostgreSqlServer.Patient with { CommandTimeout = timeout });
+        await using var second = new PostgreSqlCheckpointStore(
+            PostgreSqlAddress.Parse(schema), PostgreSqlServer.Patient with { LockTimeout = timeout + TimeSpan.FromSeconds(1) });
+
+        var migration = first.OpenAsync("analytics", 2, default).AsTask();
+        var waiting = $"SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND objid = {key} AND NOT granted";
+        SpinWait.SpinUntil(() => migration.IsCompleted || (long)server.Execute(waiting)! > 0, TimeSpan.FromMinutes(3)).ShouldBeTrue();
+        var blocked = await Record.ExceptionAsync(async () => await second.OpenAsync("analytics", 2, default));
+        await RunAsync(gate, $"SELECT pg_advisory_unlock({key})");
+
+        (await migration).SchemaVersion.ShouldBe(Migrations.Latest);
+        blocked.ShouldBeOfType<MigrationBlockedException>().Message.ShouldContain("Another node or a store command is migrating");
+        await RunAsync(gate, $"DROP EVENT TRIGGER {trigger}");
+    }
+
+    private static async Task RunAsync(NpgsqlConnection connection, string sql)
+    {
+        await using var command = new NpgsqlCommand(sql, connection);
+        await command.ExecuteNonQueryAsync();
+    }
+
+    private Task<bool> CreateAsync(int version) => UseAsync(async session =>
+    {
+        await session.ApplyAsync(Migrations.VersionTable);
+        foreach (var migration in Migrations.All.Take(version))
+        {
+            await session.ApplyAsync(migration);
+            session.Add("INSERT INTO schema_version (version, name, applied_by) VALUES ($1, '', '')", migration.Number);
+        }
+
+        await session.SendAsync();
+        return true;
+    });
 }
