@@ -27,6 +27,7 @@ Suites:
   properties    Large property tests, backtests, more simulator seeds and all planted bugs
   manual        The tutorials, with the installed wheel
   packaging     NuGet packages, the wheel, the installation from a Git URL, and systemd
+  versions      The oldest and the newest supported PostgreSQL and Python, which micromamba installs into .run
   benchmarks    A small run of each benchmark
   timing        The leak check, and tests with relative or generous time limits, one at a time
   performance   Times and sizes beside those of the last release. Use an idle machine. Also: --performance.
@@ -37,7 +38,7 @@ for option; do
   if [ "$option" = --no-install ]; then ANALYTICS_TEST_INSTALL=no; else options+=("$option"); fi
 done
 set -- "${options[@]}"
-suites=(tools scenarios faults properties manual packaging benchmarks timing performance)
+suites=(tools scenarios faults properties manual packaging versions benchmarks timing performance)
 case $* in
   "") parts=(default) ;;
   --quick) parts=(quick) ;;

@@ -22,7 +22,7 @@ jobs:
         part: >-
           ${{ fromJSON((github.event_name == 'schedule' || github.event_name == 'workflow_dispatch')
           && '["--ci", "--suite tools", "--suite scenarios", "--suite faults", "--suite properties",
-          "--suite manual", "--suite packaging", "--suite benchmarks",
+          "--suite manual", "--suite packaging", "--suite versions", "--suite benchmarks",
           "--suite timing", "--suite performance"]'
           || '["--ci"]') }}
     # The scripts install Debian packages. The tests of systemd, full disks and network partitions need root and namespaces.
@@ -44,6 +44,12 @@ jobs:
           go-version: stable
           cache: false
       - run: GOBIN=/usr/local/bin go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+      - uses: mamba-org/setup-micromamba@v2
+        if: matrix.part == '--suite versions'
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+          generate-run-shell: false
       - uses: actions/cache@v4
         with:
           path: .run/kafka

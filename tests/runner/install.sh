@@ -12,7 +12,8 @@ packages_of() { # packages_of PART: prints the Debian packages that a tier or su
     faults) echo "${kafka[@]}" iproute2 nftables postgresql ;;
     tools) echo "${component[@]}" python3-pandas ;;
     performance) echo "${component[@]}" "${kafka[@]}" ;;
-    timing) echo "${kafka[@]}" postgresql ;;
+    # The server of another version also runs as the user that Debian's package creates.
+    timing | versions) echo "${kafka[@]}" postgresql ;;
     scenarios | properties) echo "${component[@]}" "${kafka[@]}" ;;
     benchmarks) echo "${kafka[@]}" postgresql python3-numpy ;;
     # The tests of the manual use Debian's interpreter, whichever Python is first on the PATH.
@@ -43,4 +44,20 @@ install_kafka() { # install_kafka [OPTION]...: takes the options of get-kafka.sh
   fi
   variables=$(tests/get-kafka.sh "$@") || echo "The tests on a missing Kafka will be skipped${ANALYTICS_ALLOWED_SKIPS:+, which fails this run}." >&2
   while read -r variable; do [ -z "$variable" ] || export "${variable?}"; done <<<"$variables"
+}
+
+install_version() { # install_version PACKAGE VERSION [LIBRARY]...: installs from conda-forge into .run/versions/PACKAGE-VERSION
+  local prefix=$root/.run/versions/$1-$2
+  [ ! -f "$prefix/complete" ] || return 0
+  rm -rf "$prefix"
+  micromamba create --quiet --yes --prefix "$prefix" --override-channels --channel conda-forge "$1=$2" "${@:3}" && touch "$prefix/complete"
+}
+
+# Debian has only one version of each program.
+install_versions() {
+  local version
+  for version in "${postgresql_versions[@]}"; do install_version postgresql "$version" || return; done
+  install_version python 3.9 && install_version python 3.14 || return
+  # conda-forge has no current aiokafka for those two.
+  install_version python 3.10 'aiokafka>=0.10'
 }

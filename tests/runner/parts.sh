@@ -153,6 +153,26 @@ run_packaging() {
   return 0
 }
 
+postgresql_versions=(14 18)
+run_versions() {
+  local version
+  if ! have_command micromamba; then
+    step "$part" "$part" skip "$part" "micromamba is not installed"
+    return 0
+  fi
+  install_kafka --current
+  step versions-install "installation of PostgreSQL and Python" install_versions && build || return
+  local -x ANALYTICS_TEST_VERSIONS=$root/.run/versions
+  unit_tests Suite=versions
+  integration_tests Suite=versions
+  for version in "${postgresql_versions[@]}"; do
+    local programs=$ANALYTICS_TEST_VERSIONS/postgresql-$version/bin
+    ANALYTICS_TEST_POSTGRESQL=$programs PATH=$programs:$PATH \
+      run_tests "$part PostgreSQL $version" Analytics.Actors.Tests "FullyQualifiedName~Analytics.Actors.Tests.Storage&FullyQualifiedName!~Sqlite&$gate_filter"
+  done
+  return 0
+}
+
 run_benchmarks() {
   install_kafka --current
   build && publish && precompile_workshop || return

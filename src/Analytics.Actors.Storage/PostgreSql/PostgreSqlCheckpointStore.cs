@@ -44,38 +44,36 @@ internal sealed class PostgreSqlCheckpointStore : CheckpointStore
 
     public override async ValueTask BackUpAsync(Stream to, CancellationToken cancellation)
     {
-        var (server, schema) = await Use(others, async (connection, session) =>
+        var backup = await Use(others, async (connection, session) =>
         {
             session.RequireOwnSession();
             await AdminQueries.RequireStoreAsync(session).ConfigureAwait(false);
-            return await BackupInfoAsync(connection, session).ConfigureAwait(false);
+            return await PrepareBackupAsync(connection, session).ConfigureAwait(false);
         }, cancellation).ConfigureAwait(false);
-        string[] arguments = schema is null ? [] : [$"--schema=\"{schema}\""];
-        await PostgreSqlPrograms.RunAsync("pg_dump", ["--format=custom", .. arguments], address, server, Stream.Null, to, cancellation).ConfigureAwait(false);
+        await backup.WriteAsync(to, cancellation).ConfigureAwait(false);
     }
 
     public override async ValueTask RestoreAsync(Stream from, CancellationToken cancellation)
     {
-        var (server, schema) = await Use(others, async (connection, session) =>
+        var backup = await Use(others, async (connection, session) =>
         {
             await session.RequireUnusedAsync(mayForce: false).ConfigureAwait(false);
-            return await BackupInfoAsync(connection, session).ConfigureAwait(false);
+            return await PrepareBackupAsync(connection, session).ConfigureAwait(false);
         }, cancellation).ConfigureAwait(false);
-        // An empty database name selects the database from the environment.
-        string[] arguments = ["--clean", "--if-exists", "--no-owner", "--single-transaction", "--dbname="];
-        if (schema is not null) arguments = [.. arguments, $"--schema={schema}"];
-        await PostgreSqlPrograms.RunAsync("pg_restore", arguments, address, server, from, Stream.Null, cancellation).ConfigureAwait(false);
+        await backup.RestoreAsync(from, cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>
-    /// Returns the server's major version, and the schema if the address names one. In that case, the rest of the database belongs to other
-    /// applications.
-    /// </summary>
-    private async Task<(int Server, string? Schema)> BackupInfoAsync(NpgsqlConnection connection, PostgreSqlSession session) => (
-        connection.PostgreSqlVersion.Major,
-        address.Settings.ShouldSerialize("Search Path")
-            ? (await session.ReadAsync("SELECT current_schema()", row => row.Text(0)).ConfigureAwait(false)).Single()
-            : null);
+    private async Task<PostgreSqlBackup> PrepareBackupAsync(NpgsqlConnection connection, PostgreSqlSession session)
+    {
+        var schema = address.Settings.ShouldSerialize("Search Path") ? await ReadSchemaAsync(session).ConfigureAwait(false) : null;
+        var parameters = await session.ReadAsync("SELECT name FROM pg_settings", row => row.Text(0)).ConfigureAwait(false);
+        var server = new BackupServer(connection.PostgreSqlVersion.Major, schema, parameters.ToHashSet(StringComparer.OrdinalIgnoreCase));
+        return new PostgreSqlBackup(address, server, options.Programs ?? PostgreSqlPrograms.Installed());
+    }
+
+    private async Task<string> ReadSchemaAsync(PostgreSqlSession session) =>
+        (await session.ReadAsync("SELECT current_schema()", row => row.IsNull(0) ? null : row.Text(0)).ConfigureAwait(false)).Single()
+        ?? throw new StoreRefusedException($"The schema \"{address.Settings.SearchPath}\" does not exist in {address}. Create it first.");
 
     public override async ValueTask DisposeAsync()
     {

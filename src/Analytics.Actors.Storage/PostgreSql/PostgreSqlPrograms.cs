@@ -5,64 +5,54 @@ using Analytics.Actors.Engine.Checkpoints;
 
 namespace Analytics.Actors.Storage.PostgreSql;
 
-/// <summary>
-/// Runs pg_dump and pg_restore. Each program rejects a newer server, and the output of a newer program may not load into an older server. The class
-/// therefore picks the oldest installed version that is at least as new as the server.
-/// </summary>
-internal static partial class PostgreSqlPrograms
+/// <summary>Chooses among the installed versions of PostgreSQL's client programs.</summary>
+internal sealed partial class PostgreSqlPrograms(IReadOnlyList<string> folders)
 {
     /// <summary>The folder in which Debian installs the programs, with one subfolder per version.</summary>
     private const string Versions = "/usr/lib/postgresql";
 
-    /// <param name="server">The server's major version.</param>
-    /// <exception cref="StoreRefusedException">No program matches the server, or the program failed. The message includes its error output.</exception>
-    public static async Task RunAsync(
-        string name, IReadOnlyList<string> arguments, PostgreSqlAddress address, int server, Stream input, Stream output, CancellationToken cancellation)
+    /// <summary>Returns the programs in Debian's folders and on the PATH.</summary>
+    public static PostgreSqlPrograms Installed()
     {
-        var start = new ProcessStartInfo(await FindAsync(name, address, server, cancellation).ConfigureAwait(false), arguments)
-        {
-            RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
-        };
-        foreach (var (variable, value) in address.Variables()) start.Environment[variable] = value;
-        using var process = Process.Start(start)!;
-        try
-        {
-            var errors = process.StandardError.ReadToEndAsync(cancellation);
-            var copied = process.StandardOutput.BaseStream.CopyToAsync(output, cancellation);
-            try
-            {
-                await input.CopyToAsync(process.StandardInput.BaseStream, cancellation).ConfigureAwait(false);
-            }
-            catch (IOException)
-            {
-                // The program has exited, or will fail because of the missing input. Its error output explains why.
-            }
-
-            process.StandardInput.Close();
-            await copied.ConfigureAwait(false);
-            await process.WaitForExitAsync(cancellation).ConfigureAwait(false);
-            if (process.ExitCode != 0)
-                throw new StoreRefusedException(
-                    $"{name} exited with code {process.ExitCode} for {address}: {(await errors.ConfigureAwait(false)).Trim()}");
-        }
-        finally
-        {
-            if (!process.HasExited) process.Kill();
-        }
+        var versions = Directory.Exists(Versions) ? Directory.GetDirectories(Versions) : [];
+        var path = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':');
+        return new PostgreSqlPrograms([.. versions.Select(version => Path.Combine(version, "bin")), .. path]);
     }
 
-    private static async Task<string> FindAsync(string name, PostgreSqlAddress address, int server, CancellationToken cancellation)
+    /// <summary>Returns the oldest pg_dump that the server accepts, because the greatest number of installations can read its file format.</summary>
+    /// <param name="server">The server's major version.</param>
+    /// <exception cref="StoreRefusedException">No such program is installed.</exception>
+    public async Task<string> FindDumpAsync(PostgreSqlAddress address, int server, CancellationToken cancellation)
     {
-        var folders = Directory.Exists(Versions) ? Directory.GetDirectories(Versions).Select(version => Path.Combine(version, "bin")) : [];
-        List<(string Path, int Version)> found = [];
-        foreach (var path in folders.Concat((Environment.GetEnvironmentVariable("PATH") ?? "").Split(':')).Select(folder => Path.Combine(folder, name))
-            .Where(File.Exists))
-            found.Add((path, await VersionOfAsync(path, cancellation).ConfigureAwait(false)));
-        return found.Where(program => program.Version >= server).OrderBy(program => program.Version).Select(program => program.Path).FirstOrDefault()
-            ?? throw new StoreRefusedException(
-            $"{name} {server} or later is required, because {address} runs PostgreSQL {server} "
-                + $"(latest installed version: {(found.Count == 0 ? "none" : $"{found.Max(program => program.Version)}")}). "
-            + $"On Debian, run \"apt-get install postgresql-client-{server}\". If Debian does not have this package, add the repository apt.postgresql.org.");
+        var found = await FindAsync("pg_dump", cancellation).ConfigureAwait(false);
+        if (found.Find(program => program.Version >= server) is { } oldest) return oldest.Path;
+        var latest = found.Count == 0 ? "none" : $"{found[^1].Version}";
+        throw new StoreRefusedException(
+            $"pg_dump {server} or later is required, because {address} runs PostgreSQL {server} (latest installed version: {latest}). {Remedy(server)}");
+    }
+
+    /// <summary>Returns the newest pg_restore, which reads all earlier file formats, and the psql that understands its scripts.</summary>
+    /// <inheritdoc cref="FindDumpAsync"/>
+    public async Task<(string PgRestore, string Psql)> FindRestoreAsync(int server, CancellationToken cancellation)
+    {
+        var found = await FindAsync("pg_restore", cancellation).ConfigureAwait(false);
+        var newest = found.FindLast(program => File.Exists(PsqlBeside(program)))
+            ?? throw new StoreRefusedException($"A restore needs pg_restore and psql in the same folder, but they are not installed. {Remedy(server)}");
+        return (newest.Path, PsqlBeside(newest));
+    }
+
+    private static string PsqlBeside(Installation program) => Path.Combine(Path.GetDirectoryName(program.Path)!, "psql");
+
+    private static string Remedy(int server) =>
+        $"On Debian, run \"apt-get install postgresql-client-{server}\". If Debian does not have this package, add the repository apt.postgresql.org.";
+
+    /// <summary>Returns the installations of a program, the oldest first.</summary>
+    private async Task<List<Installation>> FindAsync(string name, CancellationToken cancellation)
+    {
+        List<Installation> found = [];
+        foreach (var path in folders.Select(folder => Path.Combine(folder, name)).Where(File.Exists))
+            found.Add(new Installation(path, await VersionOfAsync(path, cancellation).ConfigureAwait(false)));
+        return [.. found.OrderBy(program => program.Version)];
     }
 
     private static async Task<int> VersionOfAsync(string path, CancellationToken cancellation)
@@ -75,4 +65,6 @@ internal static partial class PostgreSqlPrograms
 
     [GeneratedRegex(@"\(PostgreSQL\) (\d+)")]
     private static partial Regex Version();
+
+    private sealed record Installation(string Path, int Version);
 }

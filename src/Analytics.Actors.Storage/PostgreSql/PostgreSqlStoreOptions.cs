@@ -25,4 +25,7 @@ internal sealed record PostgreSqlStoreOptions
 
     /// <summary>The limits at which the change log of a shard is compacted.</summary>
     public ChangeLogLimits ChangeLog { get; init; } = new();
+
+    /// <summary>The programs for backups and restores, or null for the installed ones.</summary>
+    public PostgreSqlPrograms? Programs { get; init; }
 }

@@ -18,9 +18,9 @@ public sealed class PostgreSqlServer : IDisposable
     internal const string ConnectTimeout = "Timeout=180";
 
     private const string User = "postgres";
-    private readonly string binaries = FindBinaries();
     private readonly DirectoryInfo folder = Directory.CreateTempSubdirectory("analytics-pg-");
     private readonly ReservedPort reserved = new();
+    private readonly string binaries;
     private readonly string? networkNamespace;
     private readonly string host;
     private readonly string log;
@@ -30,8 +30,9 @@ public sealed class PostgreSqlServer : IDisposable
     {
     }
 
-    private PostgreSqlServer(string host, string? networkNamespace, Action<PostgreSqlServer>? create = null)
+    private PostgreSqlServer(string host, string? networkNamespace, Action<PostgreSqlServer>? create = null, string? binaries = null)
     {
+        this.binaries = binaries ?? Binaries;
         (this.host, this.networkNamespace) = (host, networkNamespace);
         log = new TestLog("postgresql").PreparePath() ?? Path.Combine(folder.FullName, "log");
         AppDomain.CurrentDomain.ProcessExit += (_, _) => Dispose();
@@ -45,6 +46,12 @@ public sealed class PostgreSqlServer : IDisposable
     /// <summary>Starts a server in a network namespace. This process reaches the server through its Unix socket.</summary>
     /// <param name="host">The address to listen on. Any host in 198.18.0.0/15 may connect.</param>
     public static PostgreSqlServer StartIn(string networkNamespace, string host) => new(host, networkNamespace);
+
+    /// <summary>Starts a server with the programs in a folder.</summary>
+    public static PostgreSqlServer StartFrom(string binaries) => new("127.0.0.1", null, binaries: binaries);
+
+    /// <summary>The folder with the programs of the version under test.</summary>
+    public static string Binaries => Environment.GetEnvironmentVariable("ANALYTICS_TEST_POSTGRESQL") is { Length: > 0 } folder ? folder : FindBinaries();
 
     /// <summary>Reserved until disposal, so a restarted server gets the same port. A network namespace has its own ports and uses the default.</summary>
     public int Port => networkNamespace is null ? reserved.Number : NpgsqlConnection.DefaultPort;

@@ -283,14 +283,5 @@ public sealed class PostgreSqlAdministrationTests(PostgreSqlServer server) : Sto
         (await OpenAsync()).Identity.ShouldBe(before);
     }
 
-    [Fact]
-    public async Task The_error_names_the_required_package_if_the_client_programs_are_older_than_the_server()
-    {
-        var refusal = await Should.ThrowAsync<StoreRefusedException>(
-            () => PostgreSqlPrograms.RunAsync("pg_dump", [], PostgreSqlAddress.Parse(schema), 99, Stream.Null, Stream.Null, default));
-        refusal.Message.ShouldContain("runs PostgreSQL 99");
-        refusal.Message.ShouldContain("postgresql-client-99");
-    }
-
     private string Schema => schema[(schema.LastIndexOf('=') + 1)..];
 }

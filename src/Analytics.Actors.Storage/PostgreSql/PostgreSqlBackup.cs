@@ -1,0 +1,91 @@
+using Analytics.Actors.Engine.Checkpoints;
+
+namespace Analytics.Actors.Storage.PostgreSql;
+
+/// <summary>What a backup and a restore must know about the server.</summary>
+/// <param name="Version">The major version.</param>
+/// <param name="Schema">The schema, if the address names one. The rest of the database then belongs to other applications.</param>
+/// <param name="Parameters">The names of the server's configuration parameters.</param>
+internal sealed record BackupServer(int Version, string? Schema, IReadOnlySet<string> Parameters);
+
+/// <summary>Writes and restores backups with PostgreSQL's client programs, which may be newer than the server.</summary>
+internal sealed class PostgreSqlBackup(PostgreSqlAddress address, BackupServer server, PostgreSqlPrograms programs)
+{
+    /// <exception cref="StoreRefusedException">No program matches the server, or the program failed.</exception>
+    public async Task WriteAsync(Stream to, CancellationToken cancellation)
+    {
+        var path = await programs.FindDumpAsync(address, server.Version, cancellation).ConfigureAwait(false);
+        string[] schema = server.Schema is null ? [] : [$"--schema=\"{server.Schema}\""];
+        using var dump = new ClientProcess(path, ["--format=custom", .. schema], address);
+        dump.Input.Close();
+        await dump.Output.CopyToAsync(to, cancellation).ConfigureAwait(false);
+        await dump.RequireSuccessAsync(cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Lets pg_restore convert the backup to a script, which psql runs. The script has its own BEGIN and COMMIT, so the database stays unchanged
+    /// unless both programs reach its end.
+    /// </summary>
+    /// <exception cref="StoreRefusedException">A program is missing or has failed, or the backup is of another schema.</exception>
+    public async Task RestoreAsync(Stream from, CancellationToken cancellation)
+    {
+        var paths = await programs.FindRestoreAsync(server.Version, cancellation).ConfigureAwait(false);
+        string[] schema = server.Schema is null ? [] : [$"--schema={server.Schema}"];
+        using var restore = new ClientProcess(
+            paths.PgRestore, ["--clean", "--if-exists", "--no-owner", "--single-transaction", "--file=-", .. schema], address);
+        _ = SendAsync(from, restore, cancellation);
+        var beginning = await Task.Run(() => RestoreScript.ReadBeginning(restore.Output, server.Parameters), cancellation)
+            .WaitAsync(cancellation).ConfigureAwait(false);
+        if (beginning is null)
+        {
+            await RequireReadableAsync(restore, cancellation).ConfigureAwait(false);
+            throw NothingToRestore();
+        }
+
+        using var psql = new ClientProcess(paths.Psql, ["--no-psqlrc", "--quiet", "--set=ON_ERROR_STOP=1", "--output=/dev/null", "--file=-"], address);
+        try
+        {
+            await psql.Input.WriteAsync(beginning, cancellation).ConfigureAwait(false);
+            await restore.Output.CopyToAsync(psql.Input, cancellation).ConfigureAwait(false);
+        }
+        catch (IOException)
+        {
+            await psql.RequireSuccessAsync(cancellation).ConfigureAwait(false);
+            throw;
+        }
+
+        await RequireReadableAsync(restore, cancellation).ConfigureAwait(false);
+        psql.Input.Close();
+        await psql.RequireSuccessAsync(cancellation).ConfigureAwait(false);
+    }
+
+    private static async Task SendAsync(Stream backup, ClientProcess restore, CancellationToken cancellation)
+    {
+        try
+        {
+            await using var input = restore.Input;
+            await backup.CopyToAsync(input, cancellation).ConfigureAwait(false);
+        }
+        catch (Exception ended) when (ended is IOException or ObjectDisposedException)
+        {
+            // The program has exited, or will fail because of the missing input. Its error output explains why.
+        }
+    }
+
+    private static async Task RequireReadableAsync(ClientProcess restore, CancellationToken cancellation)
+    {
+        try
+        {
+            await restore.RequireSuccessAsync(cancellation).ConfigureAwait(false);
+        }
+        catch (StoreRefusedException failure) when (failure.Message.Contains("unsupported version", StringComparison.Ordinal))
+        {
+            throw new StoreRefusedException(
+                $"{failure.Message}. A newer pg_dump wrote this backup. Install PostgreSQL's client programs in that version or a later one.");
+        }
+    }
+
+    private StoreRefusedException NothingToRestore() => new(server.Schema is null
+        ? $"The backup contains no tables, so {address} is unchanged."
+        : $"The backup contains no tables of the schema \"{server.Schema}\", so {address} is unchanged. Use the schema from which the backup was made.");
+}

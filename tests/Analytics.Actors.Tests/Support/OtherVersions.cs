@@ -1,0 +1,21 @@
+namespace Analytics.Actors.Tests;
+
+/// <summary>The versions of PostgreSQL and Python that the suite "versions" installs, in one folder each.</summary>
+internal static class OtherVersions
+{
+    private static readonly string? Folder = Environment.GetEnvironmentVariable("ANALYTICS_TEST_VERSIONS");
+
+    public static string? SkipReason => string.IsNullOrEmpty(Folder) ? "needs other versions of PostgreSQL and Python: run ./test.sh --suite versions" : null;
+
+    /// <summary>Returns the folder with the server and the client programs of a major version.</summary>
+    public static string PostgreSql(int version) => Path.Combine(Folder!, $"postgresql-{version}", "bin");
+
+    /// <summary>Returns the interpreter of 3.9, 3.14 or 3.10. The last one has aiokafka.</summary>
+    public static string Python(string version) => Path.Combine(Folder!, $"python-{version}", "bin", "python3");
+}
+
+/// <summary>A theory that is skipped without <see cref="OtherVersions"/>.</summary>
+public sealed class VersionsTheoryAttribute : TheoryAttribute
+{
+    public VersionsTheoryAttribute() => Skip = OtherVersions.SkipReason;
+}
