@@ -309,7 +309,7 @@ internal sealed class ModuleLoader(
             if (IsWindows) throw new ModuleLoadException(WindowsAdvice);
             var python = new PythonCode(CodeFinder.FindPython(module.Python, code), folder, settings, tables)
             {
-                Files = files, Declaration = ModuleVersions.Declaration(module), Sources = SourcesOf?.Invoke(module.Name),
+                Files = files, Declaration = ModuleVersions.Declaration(module), Sources = SourcesOf?.Invoke(module.Name), Variables = code.Variables,
             };
             return new PythonModule(module, python, limits, log, time);
         }

@@ -15,6 +15,9 @@ internal sealed record PythonCode(string Interpreter, string Folder, string? Set
     /// <summary>The paths of the module's data files, by their names in the pipeline.</summary>
     public IReadOnlyDictionary<string, string> Files { get; init; } = new Dictionary<string, string>();
 
+    /// <summary>The environment variables that the node's <c>code.variables</c> allows for modules.</summary>
+    public IReadOnlyCollection<string> Variables { get; init; } = [];
+
     /// <summary>The part of the version that comes from the pipeline. It contains no secrets.</summary>
     public string Declaration { get; init; } = "";
 
@@ -51,7 +54,8 @@ internal sealed class PythonModule(ModuleConfiguration module, PythonCode code, 
         // As an argument, the module name appears in process listings.
         var start = NodeVariables.WithoutNodeVariables(
             WorkerProcess.StartInfo(code.Interpreter, [Path.Combine(AppContext.BaseDirectory, "python", "analytics_worker.py"), module.Name, .. descriptors]));
-        if (limits.IsRehearsal) start.Environment["ANALYTICS_REHEARSAL"] = "1";
+        NodeVariables.RemoveCredentials(start, code.Variables);
+        if (limits.IsRehearsal) start.Environment[NodeVariables.Rehearsal] = "1";
         // Otherwise hash(text) and the order of a set would depend on the process that runs the call.
         start.Environment.TryAdd("PYTHONHASHSEED", "0");
         // A vectorized call or a batch handler usually runs alone. BLAS libraries also read the first variable. joblib and LightGBM read the second one.

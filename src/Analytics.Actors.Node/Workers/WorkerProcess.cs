@@ -113,6 +113,8 @@ internal sealed partial class WorkerProcess : IWorker
             isKilled = isEnding = true;
             Monitor.Pulse(gate);
             if (process is null || process.HasExited) return;
+            // The program may exit before Finish runs.
+            KillGroup();
             try
             {
                 process.Kill();
@@ -181,10 +183,9 @@ internal sealed partial class WorkerProcess : IWorker
     {
         if (Interlocked.Exchange(ref hasEnded, 1) == 1) return;
         End();
-        // Unless it is debugged, the worker leads its own process group. This kills the child processes that it left behind.
         if (ProcessId > 0)
         {
-            _ = Signal(-ProcessId, KillSignal);
+            KillGroup();
             Interlocked.Decrement(ref running);
         }
 
@@ -192,6 +193,9 @@ internal sealed partial class WorkerProcess : IWorker
         listener.OnExited(
             this, how, !wasKilled ? WorkerExit.Own : Memory.OomKills > oomKillsBefore ? WorkerExit.Memory : WorkerExit.Killed);
     }
+
+    // Unless it is debugged, the worker leads its own process group, which includes the child processes of the module.
+    private void KillGroup() => _ = Signal(-ProcessId, KillSignal);
 
     private string Describe(Process ended)
     {

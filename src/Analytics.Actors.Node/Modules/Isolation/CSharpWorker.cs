@@ -55,6 +55,7 @@ internal static class CSharpWorker
         // The last argument only names the process in listings.
         var start = WorkerProcess.StartInfo(host, [.. arguments, $"--module-worker={code.TypeName}"]);
         start.Environment[HooksVariable] = typeof(CSharpWorker).Assembly.GetName().Name;
+        start.Environment[NodeVariables.Rehearsal] = "1";
         start.Environment["DOTNET_gcServer"] = "0";
         // A killed process would leave its diagnostic sockets behind.
         start.Environment["DOTNET_EnableDiagnostics"] = "0";

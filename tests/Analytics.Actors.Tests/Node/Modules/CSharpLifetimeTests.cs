@@ -112,12 +112,72 @@ public sealed class CSharpLifetimeTests
         seen.Distinct().ShouldHaveSingleItem().ShouldContain("NaN NaN 0.1");
     }
 
+    [Fact]
+    public async Task A_constructor_can_detect_that_it_only_runs_in_a_probe()
+    {
+        await using var folder = new ModuleFolder(probes: true);
+
+        folder.Use(Settings(folder.Root, "names its process"), Code).Module.ShouldNotBeNull();
+
+        EventsIn(folder).Split(' ').Where(step => step is "rehearsal" or "live").ShouldBe(["rehearsal", "live"]);
+    }
+
+    [Fact]
+    public async Task The_child_processes_of_a_worker_are_killed_with_it()
+    {
+        var listener = new BlockedListener();
+        var start = WorkerProcess.StartInfo("setsid", ["sh", "-c", "sleep 600 >/dev/null 2>&1 & echo $! >&2; printf '%013d' 0 | tr 0 '\\0'; wait"]);
+        var worker = new WorkerProcess(start, [], listener, (_, _) => { });
+        var child = await listener.Output.Task.EventuallyAsync();
+        await listener.IsBlocked.Task.EventuallyAsync();
+
+        worker.Kill();
+
+        // The program could exit now, before the worker's own threads have seen the exit.
+        var status = ReadStatus(child);
+        listener.Release.SetResult();
+        status.ShouldMatch(@"^$|State:\s+[ZX]|ShdPnd:\s+0*100\b");
+    }
+
+    private static string ReadStatus(string process)
+    {
+        try
+        {
+            return File.ReadAllText($"/proc/{process}/status");
+        }
+        catch (IOException)
+        {
+            return "";
+        }
+    }
+
     private static string Settings(string folder, string fault) => $"\"settings\": {JsonSerializer.Serialize(new { log = $"{folder}/events", fault })}";
 
     private static Task UntilAsync(ModuleFolder folder, Func<bool> condition) =>
         Waiting.UntilAsync(() => Task.FromResult(condition()), () => Task.FromResult($"other events than: {EventsIn(folder)}"));
 
     private static string EventsIn(ModuleFolder folder) => string.Join(' ', File.ReadAllLines($"{folder.Root}/events"));
+
+    /// <summary>Blocks the thread that reads a worker's replies.</summary>
+    private sealed class BlockedListener : IWorkerListener
+    {
+        public TaskCompletionSource<string> Output { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        public TaskCompletionSource IsBlocked { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        public TaskCompletionSource Release { get; } = new();
+
+        public TimeSpan OnMessages(IWorker worker, List<WorkerMessage> messages)
+        {
+            IsBlocked.SetResult();
+            Release.Task.Wait();
+            return TimeSpan.Zero;
+        }
+
+        public void OnExited(IWorker worker, string how, WorkerExit end)
+        {
+        }
+
+        public void OnOutput(IWorker worker, string line) => Output.TrySetResult(line);
+    }
 }
 
 /// <summary>Logs the events of its life, and fails at one of them.</summary>
@@ -130,6 +190,7 @@ public sealed class LifetimeModule : SynchronousModule, IDisposable
         this.settings = settings;
         AssemblyLoadContext.GetLoadContext(GetType().Assembly)!.Unloading += _ => Reach("unloading");
         Reach("constructor");
+        if (settings.Fault == "names its process") Reach(Environment.GetEnvironmentVariable("ANALYTICS_REHEARSAL") == "1" ? "rehearsal" : "live");
     }
 
     public override string Name => "m";

@@ -112,6 +112,18 @@ public sealed class CallEnvironmentTests
         (await worker.StandardOutput.ReadToEndAsync().EventuallyAsync()).ShouldBe("started\n");
     }
 
+    [Fact]
+    public void A_worker_gets_only_those_credentials_of_the_node_that_are_allowed()
+    {
+        var start = new ProcessStartInfo();
+        start.Environment.Clear();
+        foreach (var name in (string[])["PGPASSWORD", "PGHOST", "OTEL_EXPORTER_OTLP_HEADERS", "OTEL_EXPORTER_OTLP_LOGS_HEADERS"]) start.Environment[name] = "x";
+
+        NodeVariables.RemoveCredentials(start, allowed: ["OTEL_EXPORTER_OTLP_LOGS_HEADERS"]);
+
+        start.Environment.Keys.ShouldBe(["PGHOST", "OTEL_EXPORTER_OTLP_LOGS_HEADERS"], ignoreOrder: true);
+    }
+
     private static Process StartPython(ModuleFolder folder, string script)
     {
         var start = WorkerProcess.StartInfo("python3", ["-B", "-c", script]);
