@@ -42,8 +42,8 @@ internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsy
     // The grace period before a process is killed after a call has timed out, and the wait for a killed process to exit.
     private static readonly TimeSpan KillGrace = TimeSpan.FromSeconds(1);
 
-    // The time limit for a module's exit handlers.
-    private static readonly TimeSpan EndLimit = TimeSpan.FromSeconds(5);
+    // The time limit for a module's cleanup and exit handlers.
+    private static readonly TimeSpan EndLimit = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan MinPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(30);
 
@@ -244,12 +244,8 @@ internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsy
             waiting.RemoveAll(_ => true);
             suspects.Clear();
             groups?.Drop(_ => true);
-            foreach (var slot in slots)
-            {
-                if (slot.Calls.Count == 0) End(slot);
-                else slot.Worker.Kill();
-            }
-
+            // A process with running calls may still hold the buffered output of earlier ones. It exits at once if it has no cleanup.
+            slots.ForEach(End);
             if (slots.Count == 0) allEnded.TrySetResult();
         }
 
@@ -291,6 +287,9 @@ internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsy
                         break;
                     case WorkerReply.Loss:
                         log.Lost(message.Payload);
+                        break;
+                    case WorkerReply.CleanupFailed:
+                        log.CleanupFailed(worker.ProcessId, message.Payload);
                         break;
                     case WorkerReply.Returned:
                         if (Take(slot, message.Number) is not { } call) break;

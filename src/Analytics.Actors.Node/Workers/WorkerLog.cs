@@ -135,6 +135,16 @@ internal sealed class WorkerLog(string module, ILogger logger, Action<string> wa
     public void Broken(int process, int errors) =>
         Note("broken", true, $"Worker process {process} of module {module} is being replaced. It has failed {errors} calls in a row, while others succeed.");
 
+    public void Harmed(int process, string stations) =>
+        Note("harmed", false,
+            $"Worker process {process} of module {module} is being replaced, because its call for {stations} has failed. "
+            + "Earlier processes have failed all their calls after the same input.");
+
+    public void CleanupFailed(int process, byte[] payload) =>
+        Note("cleanup", true,
+            $"The cleanup of worker process {process} of module {module} has failed, so data that the module has buffered may be lost. "
+            + $"Cause: {Raised(payload)}");
+
     public void Unavailable(string reason, TimeSpan pause) =>
         warn($"Module {module} is not running; retrying in {pause.TotalSeconds:0} s. Cause: {reason}");
 

@@ -11,7 +11,7 @@ namespace Analytics.Actors.Node.Workers;
 internal enum WorkerRequest : byte { Define, Call, Cancel, Recall, TracedCall }
 
 /// <summary>The type of a message from a worker to its node.</summary>
-internal enum WorkerReply : byte { Ready, Failed, Result, Nothing, Error, Returned, Forked, Loss }
+internal enum WorkerReply : byte { Ready, Failed, Result, Nothing, Error, Returned, Forked, Loss, CleanupFailed }
 
 /// <summary>One message to a worker, with the payload for its type.</summary>
 /// <param name="TraceParent">The trace context, which precedes the input of a traced call.</param>
@@ -100,7 +100,7 @@ internal static class WorkerMessages
             {
                 var header = buffer.AsSpan(begin);
                 var length = BinaryPrimitives.ReadUInt32LittleEndian(header[9..]);
-                if ((header[0] & ~HasState) > (byte)WorkerReply.Loss || length > PayloadMax) throw Invalid();
+                if ((header[0] & ~HasState) > (byte)WorkerReply.CleanupFailed || length > PayloadMax) throw Invalid();
                 needed = ReplyHeaderBytes + (int)length;
                 if (end - begin < needed) break;
                 messages.Add(Decode(header[..needed]));

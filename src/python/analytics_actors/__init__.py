@@ -12,6 +12,7 @@ It may be ``async``. It returns a JSON object (a dict, a dataclass; values of nu
 result ``NoResult("reason")`` or None; raising is an error, which is retried. A third parameter named ``settings`` gets the module's settings of the
 pipeline file; where it is annotated with a dataclass, they are checked against that. A parameter named ``state`` gets the
 station's private state: see ``State``. A function ``load(settings)`` in the same file runs once in each process, before the first call.
+A function ``unload()`` runs after the last call.
 
 A module with ``"vectorized": true`` is a function of many stations. Its ``state`` is a ``dict[str, State]`` by station id::
 

@@ -7,6 +7,7 @@ import struct
 from typing import Any, Callable, Dict, List, Mapping, Optional, Sequence, Tuple
 
 from . import NoResult
+from .awaitables import then
 from .errors import describe
 from .group_inputs import read_group
 from .protocol import ERROR, NOTHING, STATE_LENGTH, GroupReply, encode_reply
@@ -47,16 +48,12 @@ class GroupFunction:
         self._function, self._keywords, self._takes_state = function, keywords, takes_state
         self._state_bytes_max, self._folders = state_bytes_max, [folder]
 
-    def call(self, payload: bytes, packed_states: bytes) -> GroupReply:
+    def call(self, payload: bytes, packed_states: bytes) -> Any:
+        """Return a GroupReply, or an awaitable of it."""
         inputs, stored, keywords = self._arguments(payload, packed_states)
         # The function may change the dict.
         stations = list(inputs)
-        return self._reply(stations, self._function(inputs, **keywords), keywords.get("state"), stored)
-
-    async def call_async(self, payload: bytes, packed_states: bytes) -> GroupReply:
-        inputs, stored, keywords = self._arguments(payload, packed_states)
-        stations = list(inputs)
-        return self._reply(stations, await self._function(inputs, **keywords), keywords.get("state"), stored)
+        return then(self._function(inputs, **keywords), lambda returned: self._reply(stations, returned, keywords.get("state"), stored))
 
     def _arguments(self, payload: bytes, packed_states: bytes) -> Tuple[Dict[str, Any], Dict[str, bytes], Mapping[str, Any]]:
         inputs = {module_input["stationId"]: module_input for module_input in read_group(payload)}

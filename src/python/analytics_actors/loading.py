@@ -11,12 +11,14 @@ from typing import Any, Callable, Dict, List, Mapping, Optional
 
 from . import process
 from .arrays import require_numpy
+from .awaitables import then
 from .contexts import run_in_current_context
 from .groups import GroupFunction, reject_group_signature, require_group_signature
 from .handlers import SettingsReader, bind_handler, require_handler
 from .protocol import read_input
 from .rehearsal import is_rehearsal, library_versions
 from .settings import SettingsError, declared
+from .signatures import signature_of
 from .state import attach_state, is_state, read_state
 from .versions import DataFiles, Sources, version_of
 
@@ -31,11 +33,14 @@ class LoadedModule:
     """A module that is ready for calls."""
 
     call: Call
+    #: False also for an async function behind a regular decorator.
     is_async: bool
     #: The event loop on which an async ``load`` ran. Calls use the same loop, because clients and connections are bound to it.
     loop: Any
     #: The content of the message READY.
     report: Dict[str, Any]
+    #: The file's function ``unload``.
+    unload: Optional[Function] = None
 
 
 def load_module(definition: Mapping[str, Any], folder: str) -> LoadedModule:
@@ -52,11 +57,12 @@ def load_module(definition: Mapping[str, Any], folder: str) -> LoadedModule:
     function = _find(module, definition["place"], definition["name"])
     hints: List[str] = []
     is_handler, shares_settings = definition["isHandler"], definition["sharesSettings"]
-    # In a file that also contains the module, load belongs to the module. It may read a large model that the handler does not need.
+    # In a file that also contains the module, load and unload belong to the module. It may read a large model that the handler does not need.
     hook = None if definition["sharesFile"] else _find_hook(module, bool(files.hashes))
+    unload = None if definition["sharesFile"] else _find_unload(module, hints)
     settings = definition["settings"]
     reader = SettingsReader(settings or {}, definition["tables"], shares_settings)
-    signature = _signature(function)
+    signature = signature_of(function)
     is_vectorized = definition["vectorized"]
     takes_state = not is_handler and _takes_state(function, signature, 1 if is_vectorized else 2, hints)
     keywords: Dict[str, Any] = {}
@@ -69,7 +75,7 @@ def load_module(definition: Mapping[str, Any], folder: str) -> LoadedModule:
     else:
         reject_group_signature(function, signature)
         _require_callable(function, signature, {**keywords, "state": None} if takes_state else keywords)
-    hook_takes_settings = hook is not None and bool(inspect.signature(hook).parameters)
+    hook_takes_settings = hook is not None and bool(_parameters(hook))
     if keywords:
         keywords["settings"] = reader.build(declared(function))
     elif settings and not hook_takes_settings and not shares_settings:
@@ -88,10 +94,9 @@ def load_module(definition: Mapping[str, Any], folder: str) -> LoadedModule:
     if is_handler:
         call = bind_handler(function, signature, keywords)
     elif is_vectorized:
-        group = GroupFunction(function, keywords, takes_state, definition["stateBytesMax"], folder)
-        call = group.call_async if is_async else group.call
+        call = GroupFunction(function, keywords, takes_state, definition["stateBytesMax"], folder).call
     else:
-        call = _bind_state(function, keywords, is_async, definition["stateBytesMax"]) if takes_state else _bind(function, keywords)
+        call = _bind_state(function, keywords, definition["stateBytesMax"]) if takes_state else _bind(function, keywords)
     label = getattr(module, "__version__", None)
     libraries: Dict[str, str] = {}
     if is_rehearsal():
@@ -108,7 +113,7 @@ def load_module(definition: Mapping[str, Any], folder: str) -> LoadedModule:
         "libraries": libraries,
         "takesState": takes_state,
         "unusedSettings": sorted(reader.unused),
-    })
+    }, unload)
 
 
 def _find(module: ModuleType, place: str, name: str) -> Function:
@@ -130,10 +135,8 @@ def _find(module: ModuleType, place: str, name: str) -> Function:
 
 def _find_hook(module: ModuleType, has_files: bool) -> Optional[Function]:
     """Return the file's own ``load(settings)``. The name is common, so ``load()`` counts only in a module that declares ``files``."""
-    hook: Optional[Function] = vars(module).get("load")
-    if hook is None or not callable(hook) or inspect.isclass(hook) or getattr(hook, "__module__", None) != module.__name__:
-        return None
-    signature = _signature(hook)
+    hook = _own_function(module, "load")
+    signature = None if hook is None else signature_of(hook)
     if signature is None:
         return None
     parameters = list(signature.parameters.values())
@@ -144,19 +147,32 @@ def _find_hook(module: ModuleType, has_files: bool) -> Optional[Function]:
     return hook if len(parameters) == 1 and is_named else None
 
 
+def _find_unload(module: ModuleType, hints: List[str]) -> Optional[Function]:
+    """Return the file's own ``unload()``."""
+    unload = _own_function(module, "unload")
+    if unload is None or not _parameters(unload):
+        return unload
+    hints.append("the function \"unload\" has parameters, so it does not run when a worker stops. To use it for the cleanup, remove them")
+    return None
+
+
+def _own_function(module: ModuleType, name: str) -> Optional[Function]:
+    """Return a function that the file defines, and does not merely import."""
+    function: Optional[Function] = vars(module).get(name)
+    is_function = callable(function) and not inspect.isclass(function)
+    return function if is_function and getattr(function, "__module__", None) == module.__name__ else None
+
+
 def _run_hook(hook: Function, *settings: Any) -> Any:
     """Run ``load``, and return its event loop if it is async."""
-    is_keyword = any(parameter.kind is parameter.KEYWORD_ONLY for parameter in inspect.signature(hook).parameters.values())
+    is_keyword = any(parameter.kind is parameter.KEYWORD_ONLY for parameter in _parameters(hook))
     returned = hook(settings=settings[0]) if is_keyword else hook(*settings)
     return run_in_current_context(returned) if inspect.isawaitable(returned) else None
 
 
-def _signature(function: Function) -> Optional[inspect.Signature]:
-    try:
-        return inspect.signature(function)
-    except ValueError:
-        # Some functions that are written in C have no signature.
-        return None
+def _parameters(function: Function) -> List[inspect.Parameter]:
+    signature = signature_of(function)
+    return [] if signature is None else list(signature.parameters.values())
 
 
 def _takes_settings(signature: Optional[inspect.Signature], settings: Optional[Mapping[str, Any]]) -> bool:
@@ -207,13 +223,10 @@ def _bind(function: Function, keywords: Mapping[str, Any]) -> Call:
     return call_with_settings if keywords else call
 
 
-def _bind_state(function: Function, keywords: Mapping[str, Any], is_async: bool, bytes_max: int) -> Call:
+def _bind_state(function: Function, keywords: Mapping[str, Any], bytes_max: int) -> Call:
     def call(payload: bytes, stored: bytes) -> Any:
         module_input, state = read_input(payload), read_state(stored)
-        return attach_state(function(module_input["stationId"], module_input, state=state, **keywords), state, stored, bytes_max)
+        returned = function(module_input["stationId"], module_input, state=state, **keywords)
+        return then(returned, lambda result: attach_state(result, state, stored, bytes_max))
 
-    async def call_async(payload: bytes, stored: bytes) -> Any:
-        module_input, state = read_input(payload), read_state(stored)
-        return attach_state(await function(module_input["stationId"], module_input, state=state, **keywords), state, stored, bytes_max)
-
-    return call_async if is_async else call
+    return call

@@ -17,7 +17,7 @@ from .state import WithState
 DEFINE, CALL, CANCEL, RECALL, TRACED_CALL = range(5)
 
 # To the node.
-READY, FAILED, RESULT, NOTHING, ERROR, RETURNED, FORKED, LOSS = range(8)
+READY, FAILED, RESULT, NOTHING, ERROR, RETURNED, FORKED, LOSS, CLEANUP_FAILED = range(9)
 
 # A flag in the message type, in both directions: the payload begins with the length and the bytes of the private state.
 HAS_STATE = 0x80

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import dataclasses
 import difflib
-import inspect
 import typing
 from typing import Any, Callable, Dict, Mapping, Optional, Union
+
+from .signatures import annotation_of, evaluate, unevaluated
 
 NAMES: Dict[Any, str] = {
     int: "an integer", float: "a number", str: "a string", bool: "true or false",
@@ -20,15 +21,14 @@ class SettingsError(ValueError):
 
 def declared(function: Callable[..., Any]) -> Any:
     """The annotation of the function's parameter ``settings``; None without one."""
-    target = inspect.unwrap(function if hasattr(function, "__annotations__") else getattr(function, "__call__", function))
-    annotation = getattr(target, "__annotations__", {}).get("settings")
-    if not isinstance(annotation, str):
+    annotation = annotation_of(function, "settings")
+    text = unevaluated(annotation)
+    if text is None:
         return annotation
-    # This one alone: others may name what only type checkers know.
     try:
-        return eval(annotation, getattr(target, "__globals__", {}))
+        return evaluate(text, function)
     except Exception as wrong:
-        raise SettingsError(f"settings: cannot resolve the type annotation {annotation} at run time: {wrong}") from None
+        raise SettingsError(f"settings: cannot resolve the type annotation {text} at run time: {wrong}") from None
 
 
 def build(declaration: Any, given: Mapping[str, Any], tables: Mapping[str, Any]) -> Any:

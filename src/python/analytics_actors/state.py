@@ -9,6 +9,7 @@ from typing import Any, Callable, Dict, NamedTuple
 
 from . import State
 from .results import to_json
+from .signatures import evaluate, unevaluated
 
 EMPTY = b"{}"
 
@@ -32,10 +33,9 @@ def is_state(parameter: inspect.Parameter, function: Callable[..., Any]) -> bool
     if parameter.default is parameter.empty:
         return True
     annotation = parameter.annotation
-    if isinstance(annotation, str):
-        target = inspect.unwrap(function if hasattr(function, "__annotations__") else getattr(function, "__call__", function))
+    if (text := unevaluated(annotation)) is not None:
         try:
-            annotation = eval(annotation, getattr(target, "__globals__", {}))
+            annotation = evaluate(text, function)
         except Exception:
             # The annotation may name a type that only type checkers import.
             return False

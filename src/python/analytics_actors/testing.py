@@ -17,12 +17,13 @@ from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Tuple
 from . import program
 from .arrays import restore_arrays
 from .groups import check_returned, state_of
+from .kit_loop import run_async
 from .losses import ConversionWarning, as_warnings
 from .results import to_reply
 from .saved_input import SavedInput, load_input
 from .state import encode_state, read_state
 
-__all__ = ["ConversionWarning", "Run", "SavedInput", "call", "call_vectorized", "load_input", "run"]
+__all__ = ["ConversionWarning", "Run", "SavedInput", "call", "call_vectorized", "load_input", "run", "run_async"]
 
 Records = Union[str, "os.PathLike[str]", Iterable[Mapping[str, Any]]]
 
@@ -107,10 +108,8 @@ def call(function: Callable[..., Any], station_id: str, module_input: Mapping[st
     """
     attempt = read_state(encode_state(state))
     returned = function(station_id, module_input, state=attempt, **keywords)
-    if inspect.iscoroutine(returned):
-        import asyncio
-
-        returned = asyncio.run(returned)
+    if inspect.isawaitable(returned):
+        returned = run_async(returned)
     with as_warnings(function):
         _check_result(returned)
         saved = read_state(encode_state(attempt))
@@ -128,10 +127,8 @@ def call_vectorized(
     """
     attempt = None if state is None else {station: read_state(encode_state(state.get(station, {}))) for station in inputs}
     returned = function(dict(inputs), **keywords) if attempt is None else function(dict(inputs), state=attempt, **keywords)
-    if inspect.iscoroutine(returned):
-        import asyncio
-
-        returned = asyncio.run(returned)
+    if inspect.isawaitable(returned):
+        returned = run_async(returned)
     check_returned(list(inputs), returned, attempt)
     with as_warnings(function):
         for outcome in returned.values():

@@ -12,24 +12,20 @@ It ends with its standard input: also when the node was killed.
 
 from __future__ import annotations
 
-import collections
 import contextlib
-import contextvars
 import json
 import os
-import queue
 import signal
 import struct
 import sys
 import threading
-import time
-from typing import Any, Dict, Iterator, List, Optional, Tuple, Union
+from typing import Any, Iterator, List, Optional, Tuple
 
-from . import _traceparent, debugging, losses, process
-from .contexts import event_loop, with_current_options
+from . import cleanup, debugging, losses, process
 from .errors import describe
-from .loading import Call, load_module
-from .protocol import CALL, CANCEL, ERROR, FAILED, FORKED, HAS_STATE, LOSS, READY, RECALL, RETURNED, TRACED_CALL, encode_reply, split_state
+from .loading import LoadedModule, load_module
+from .protocol import CALL, CANCEL, CLEANUP_FAILED, FAILED, FORKED, HAS_STATE, LOSS, READY, RECALL, TRACED_CALL, split_state
+from .runners import Calls
 
 HEADER = struct.Struct("<BII")
 
@@ -120,134 +116,6 @@ class Channel:
         self._release()
 
 
-class Threads:
-    """Runs a function that returns its result: as many calls at once as there are threads."""
-
-    def __init__(self, channel: Channel, call: Call, folders: List[str], threads: int) -> None:
-        self._channel, self._call, self._folders = channel, call, folders
-        self._waiting: "queue.SimpleQueue[Optional[Tuple[int, bytes, bytes, Optional[str]]]]" = queue.SimpleQueue()
-        self.running = 0
-        self._threads = threads
-
-    def run(self) -> None:
-        """Run the calls until ``stop``. The main thread is never one of several, because its calls alone would see all that ``load`` has set."""
-        if self._threads == 1:
-            return self._work()
-        threads = [threading.Thread(target=with_current_options(self._work), name=f"call-{number}", daemon=True) for number in range(self._threads)]
-        for thread in threads:
-            thread.start()
-        for thread in threads:
-            thread.join()
-
-    def stop(self) -> None:
-        for _ in range(self._threads):
-            self._waiting.put(None)
-
-    def begin(self, number: int, payload: bytes, state: bytes, trace: Optional[str] = None) -> None:
-        self._waiting.put((number, payload, state, trace))
-
-    def cancel(self, number: int) -> None:
-        """A thread cannot be stopped: the node ends the process where the call does not end by itself."""
-
-    def recall(self) -> None:
-        while True:
-            try:
-                number = self._waiting.get_nowait()[0]
-            except queue.Empty:
-                return
-            self._channel.write(RETURNED, number)
-
-    def _work(self) -> None:
-        take, call, write, clock = self._waiting.get, self._call, self._channel.write, time.perf_counter
-        last_trace = None
-        for number, payload, state, trace in iter(take, None):
-            if trace is not last_trace:
-                _traceparent.set(last_trace := trace)
-            self.running += 1
-            begun = clock()
-            try:
-                kind, reply = encode_reply(call(payload, state))
-            except BaseException as failure:
-                kind, reply = ERROR, describe(failure, self._folders)
-            # The node may close the channel as soon as it has the reply. A call that still counted would skip the exit handlers.
-            self.running -= 1
-            write(kind, number, reply, clock() - begun)
-
-
-class Coroutines:
-    """The same for an async function, on one event loop; its calls can be cancelled."""
-
-    def __init__(self, channel: Channel, call: Call, folders: List[str], threads: int, loop: Any = None) -> None:
-        self._channel, self._call, self._folders, self._limit = channel, call, folders, threads
-        self._loop = loop or event_loop()
-        self._context = contextvars.copy_context()
-        self._stopped = threading.Event()
-        self._waiting: "collections.deque[Tuple[int, bytes, bytes, Optional[str]]]" = collections.deque()
-        self._is_told = False
-        self._tasks: Dict[int, Any] = {}
-
-    def run(self) -> None:
-        """Run the calls until ``stop``."""
-        while True:
-            try:
-                return self._loop.run_forever()
-            except KeyboardInterrupt:
-                if not self._tasks:
-                    raise
-                # For a debugger, the cancellation raises an exception at the place where the module waits.
-                for task in self._tasks.values():
-                    task.cancel()
-            except RuntimeError:
-                if not self._loop.is_running():
-                    raise
-                # A thread of the module has just begun to run the loop, and thus runs the calls.
-                self._stopped.wait()
-                return
-
-    def stop(self) -> None:
-        self._stopped.set()
-        self._loop.call_soon_threadsafe(self._loop.stop)
-
-    @property
-    def running(self) -> int:
-        return len(self._tasks)
-
-    def begin(self, number: int, payload: bytes, state: bytes, trace: Optional[str] = None) -> None:
-        self._waiting.append((number, payload, state, trace))
-        # Waking the loop costs more than a short call: once for all that come together.
-        if not self._is_told:
-            self._is_told = True
-            self._loop.call_soon_threadsafe(self._next)
-
-    def cancel(self, number: int) -> None:
-        self._loop.call_soon_threadsafe(lambda: self._tasks[number].cancel() if number in self._tasks else None)
-
-    def recall(self) -> None:
-        self._loop.call_soon_threadsafe(self._return)
-
-    def _next(self) -> None:
-        self._is_told = False
-        while self._waiting and len(self._tasks) < self._limit:
-            number, payload, state, trace = self._waiting.popleft()
-            self._tasks[number] = self._context.run(self._loop.create_task, self._run(number, payload, state, trace))
-
-    def _return(self) -> None:
-        while self._waiting:
-            self._channel.write(RETURNED, self._waiting.popleft()[0])
-
-    async def _run(self, number: int, payload: bytes, state: bytes, trace: Optional[str]) -> None:
-        _traceparent.set(trace)
-        begun = time.perf_counter()
-        try:
-            kind, reply = encode_reply(await self._call(payload, state))
-        except BaseException as failure:
-            kind, reply = ERROR, describe(failure, self._folders)
-        # As in Threads, the call must stop counting as running before its reply.
-        del self._tasks[number]
-        self._channel.write(kind, number, reply, time.perf_counter() - begun)
-        self._next()
-
-
 def serve(channel: Channel) -> None:
     message = channel.read()
     if message is None:
@@ -261,14 +129,29 @@ def serve(channel: Channel) -> None:
         channel.write(FAILED, 0, describe(failure, folders))
         return
     losses.report_once(lambda loss: channel.write(LOSS, 0, "\n".join(loss).encode("utf-8", "replace")))
-    threads = definition["threads"]
-    calls = Coroutines(channel, module.call, folders, threads, module.loop) if module.is_async else Threads(channel, module.call, folders, threads)
+    calls = Calls(channel, module, folders, definition["threads"])
+    # Code that blocks its thread must not keep the process alive.
+    limit = threading.Timer(cleanup.LIMIT_SECONDS, _give_up, (channel,))
+    limit.daemon = True
     channel.write(READY, 0, json.dumps(module.report).encode())
-    threading.Thread(target=_receive, args=(channel, calls), name="messages", daemon=True).start()
+    threading.Thread(target=_receive, args=(channel, calls, module, limit), name="messages", daemon=True).start()
     calls.run()
+    cleanup.Cleanup(calls.loop, folders, lambda failure: _report_cleanup(channel, failure)).run(module.unload)
+    limit.cancel()
 
 
-def _receive(channel: Channel, calls: Union[Threads, Coroutines]) -> None:
+def _report_cleanup(channel: Channel, failure: bytes) -> None:
+    # The node may be gone.
+    with contextlib.suppress(OSError):
+        channel.write(CLEANUP_FAILED, 0, failure)
+
+
+def _give_up(channel: Channel) -> None:
+    _report_cleanup(channel, f"A call, a task or the function unload was still running after {cleanup.LIMIT_SECONDS} s".encode())
+    os._exit(0)
+
+
+def _receive(channel: Channel, calls: Calls, module: LoadedModule, limit: threading.Timer) -> None:
     # A signal must interrupt the module's code, and not this thread.
     signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())
     try:
@@ -276,26 +159,29 @@ def _receive(channel: Channel, calls: Union[Threads, Coroutines]) -> None:
     except BaseException:
         sys.excepthook(*sys.exc_info())
         os._exit(1)
-    if calls.running:
+    has_cleanup = module.unload is not None or calls.loop is not None
+    if calls.runner.running and not has_cleanup:
         # Nobody waits for them any more.
         os._exit(0)
+    limit.start()
     calls.stop()
 
 
-def _dispatch(channel: Channel, calls: Union[Threads, Coroutines]) -> None:
+def _dispatch(channel: Channel, calls: Calls) -> None:
     for kind, number, payload in channel.messages():
         state = b""
         if kind & HAS_STATE:
             kind ^= HAS_STATE
             state, payload = split_state(payload)
-        if kind == CALL:
-            calls.begin(number, payload, state)
-        elif kind == TRACED_CALL:
-            calls.begin(number, payload[TRACEPARENT_BYTES:], state, payload[:TRACEPARENT_BYTES].decode("ascii"))
-        elif kind == CANCEL:
-            calls.cancel(number)
-        elif kind == RECALL:
-            calls.recall()
+        with calls.lock:
+            if kind == CALL:
+                calls.runner.begin(number, payload, state)
+            elif kind == TRACED_CALL:
+                calls.runner.begin(number, payload[TRACEPARENT_BYTES:], state, payload[:TRACEPARENT_BYTES].decode("ascii"))
+            elif kind == CANCEL:
+                calls.runner.cancel(number)
+            elif kind == RECALL:
+                calls.runner.recall()
 
 
 def __getattr__(name: str) -> Any:

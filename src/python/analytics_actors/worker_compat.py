@@ -11,14 +11,17 @@ from typing import Any, Callable, Dict, List, Optional, Tuple
 from . import errors, loading, process
 from .contexts import event_loop
 from .errors import TRACEBACK_MAX
-from .loading import LoadedModule
-from .protocol import DEFINE, ERROR, NOTHING, RESULT, encode_reply, read_input
+from .loading import Call, LoadedModule
+from .protocol import DEFINE, ERROR, NOTHING, RESULT, RETURNED, encode_reply, read_input
 from .results import to_json
+from .runners import Coroutines, Threads
 from .settings import SettingsError, build, declared
+from .signatures import signature_of
 
 __all__ = [
     "DEFINE", "NOTHING", "RESULT", "SettingsError", "TRACEBACK_MAX", "bind", "build", "close_inherited", "declared", "end_with_node", "find", "go_behind",
-    "go_first", "meant", "read_input", "to_json", "version", "LoadedModule", "MainThread",
+    "go_first", "meant", "read_input", "to_json", "version", "LoadedModule", "MainThread", "Call", "Coroutines", "ERROR", "RETURNED", "Threads",
+    "encode_reply",
 ]
 
 go_behind = process.lower_priority
@@ -66,7 +69,7 @@ def find(place: str, name: str) -> loading.Function:
 
 def bind(function: loading.Function, settings: Optional[Dict[str, Any]], tables: Dict[str, Any]) -> Tuple[Callable[[bytes], Any], bool]:
     """Return a function that calls the module with an encoded input, and whether its result must be awaited."""
-    signature = loading._signature(function)
+    signature = signature_of(function)
     takes_settings = loading._takes_settings(signature, settings)
     if settings and not takes_settings:
         raise SettingsError("settings: the module does not accept settings, because it has no parameter \"settings\"")

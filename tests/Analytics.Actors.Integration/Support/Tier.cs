@@ -15,5 +15,5 @@ internal static class Suite
     public const string Trait = "Suite";
 
     public const string Scenarios = "scenarios", Faults = "faults", Properties = "properties", Manual = "manual", Benchmarks = "benchmarks";
-    public const string Timing = "timing", Performance = "performance";
+    public const string Timing = "timing", Performance = "performance", Versions = "versions";
 }

@@ -5,7 +5,12 @@ using Xunit.Sdk;
 namespace Analytics.Actors.Tests;
 
 /// <summary>Thrown by a test or its fixture if a server program is not installed. The test is then reported as skipped.</summary>
-internal sealed class MissingPackageException(string package) : Exception($"needs the Debian packages: {package}");
+internal sealed class MissingPackageException(string needed, string detail) : Exception($"needs {needed}: {detail}")
+{
+    public MissingPackageException(string package) : this("the Debian packages", package)
+    {
+    }
+}
 
 /// <summary>
 /// Reports a <see cref="MissingPackageException"/> as a skip. An attribute cannot express that condition, because the same test often runs on

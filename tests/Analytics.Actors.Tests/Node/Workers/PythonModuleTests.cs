@@ -357,8 +357,8 @@ public sealed class PythonModuleTests : IAsyncLifetime
             write = os.write
             def write_and_block(descriptor, data):
                 write(descriptor, data)
-                for thread in set(threading.enumerate()) - {threading.current_thread()}:
-                    thread.join()
+                for thread in threading.enumerate():
+                    if thread.name == "messages": thread.join()
             {{keyword}} f(a, b):
                 os.write = write_and_block
                 return {}

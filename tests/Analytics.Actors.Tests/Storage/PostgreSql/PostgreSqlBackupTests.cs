@@ -106,7 +106,7 @@ public sealed class PostgreSqlBackupTests(PostgreSqlServer server) : IDisposable
 [Trait("Suite", "versions")]
 public sealed class PostgreSqlClientVersionTests
 {
-    [VersionsTheory]
+    [Theory]
     [InlineData(14, 14, 14)]
     [InlineData(14, 14, 18)]
     [InlineData(14, 18, 18)]

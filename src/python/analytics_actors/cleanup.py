@@ -1,0 +1,95 @@
+"""Ends a module's work when its worker stops, as ``asyncio.run`` does at the end of a script."""
+
+from __future__ import annotations
+
+import sys
+from typing import Any, Awaitable, Callable, Collection, List, Optional
+
+from .awaitables import is_awaitable
+from .contexts import event_loop
+from .errors import describe
+
+BACKGROUND_SECONDS = 1
+UNLOAD_SECONDS = 5
+CANCEL_SECONDS = 2
+
+#: The limit for code that blocks its thread. It must be below WorkerGroup.EndLimit.
+LIMIT_SECONDS = BACKGROUND_SECONDS + UNLOAD_SECONDS + CANCEL_SECONDS + 1
+
+NAMES_MAX = 5
+
+
+class Cleanup:
+    """Lets the background tasks finish, calls ``unload``, and cancels and awaits the remaining tasks.
+
+    The tasks come first, because they may need the clients that ``unload`` closes. The event loop stays open for the module's exit handlers.
+    """
+
+    def __init__(self, loop: Any, folders: List[str], report: Callable[[bytes], None]) -> None:
+        """``loop`` is None if the worker has awaited nothing. ``report`` receives the description of each failure."""
+        is_usable = loop is None or not (loop.is_running() or loop.is_closed())
+        self._loop = loop if is_usable else None
+        self._folders, self._report = folders, report
+
+    def run(self, unload: Optional[Callable[[], Any]]) -> None:
+        self._wait_for(self._tasks(), BACKGROUND_SECONDS)
+        if unload is not None:
+            self._unload(unload)
+        if self._loop is not None and not self._loop.is_closed():
+            self._cancel(self._tasks())
+            self._await(self._loop.shutdown_asyncgens(), CANCEL_SECONDS, "An asynchronous generator")
+
+    def _tasks(self) -> Collection[Any]:
+        if self._loop is None:
+            return ()
+        # Importing asyncio is slow, and most modules do not need it.
+        import asyncio
+
+        return asyncio.all_tasks(self._loop)
+
+    def _wait_for(self, tasks: Collection[Any], seconds: float) -> None:
+        if tasks:
+            import asyncio
+
+            self._loop.run_until_complete(asyncio.wait(tasks, timeout=seconds))
+
+    def _unload(self, unload: Callable[[], Any]) -> None:
+        try:
+            returned = unload()
+        except BaseException as failure:
+            self._report(describe(failure, self._folders))
+            return
+        if is_awaitable(returned):
+            self._loop = self._loop or event_loop()
+            self._await(returned, UNLOAD_SECONDS, "The function unload")
+
+    def _await(self, awaitable: Awaitable[Any], seconds: float, subject: str) -> None:
+        async def run() -> None:
+            # SystemExit would stop the loop.
+            try:
+                await awaitable
+            except (Exception, SystemExit) as failure:
+                self._report(describe(failure, self._folders))
+
+        task = self._loop.create_task(run())
+        self._wait_for([task], seconds)
+        if not task.done():
+            self._report(f"{subject} did not finish within {seconds} s".encode())
+
+    def _cancel(self, tasks: Collection[Any]) -> None:
+        if not tasks:
+            return
+        print(f"The worker stops, and cancels these tasks: {_names(tasks)}", file=sys.stderr)
+        for task in tasks:
+            task.cancel()
+        self._wait_for(tasks, CANCEL_SECONDS)
+        if running := [task for task in tasks if not task.done()]:
+            self._report(f"These tasks did not end within {CANCEL_SECONDS} s of their cancellation: {_names(running)}".encode())
+        for task in tasks:
+            if task.done() and not task.cancelled() and task.exception() is not None:
+                self._report(describe(task.exception(), self._folders))
+
+
+def _names(tasks: Collection[Any]) -> str:
+    names = sorted({getattr(task.get_coro(), "__qualname__", task.get_name()) for task in tasks})
+    return ", ".join(names[:NAMES_MAX]) + (" and others" if len(names) > NAMES_MAX else "")
