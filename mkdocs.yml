@@ -50,6 +50,7 @@ nav:
       - rehearsals.md
       - shipped-modules.md
       - recipes.md
+      - http-service.md
       - embedding.md
       - migration.md
   - Operate:

@@ -17,7 +17,7 @@ packages_of() { # packages_of PART: prints the Debian packages that a tier or su
     scenarios | properties) echo "${component[@]}" "${kafka[@]}" ;;
     benchmarks) echo "${kafka[@]}" postgresql python3-numpy ;;
     # The tests of the manual use Debian's interpreter, whichever Python is first on the PATH.
-    manual) echo "${kafka[@]}" postgresql python3-sklearn python3-venv ;;
+    manual) echo "${kafka[@]}" postgresql python3-aiohttp python3-sklearn python3-venv ;;
     packaging)
       echo python3-venv
       [ "$(id -u)" -ne 0 ] || echo "${service_packages[@]}"

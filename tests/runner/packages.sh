@@ -8,7 +8,7 @@ have_package() { # have_package PACKAGE: looks for its content, so that a progra
     # Debian does not put the PostgreSQL server programs on the PATH.
     postgresql) have_command pg_ctl || compgen -G '/usr/lib/postgresql/*/bin/pg_ctl' >/dev/null ;;
     python3-numpy | python3-pandas) have_module "${1#python3-}" || python3 -c "import ${1#python3-}" 2>/dev/null ;;
-    python3-sklearn) have_module sklearn ;;
+    python3-aiohttp | python3-sklearn) have_module "${1#python3-}" ;;
     python3-venv) have_module ensurepip ;;
     python3-pymdownx) have_module pymdownx || have_package mkdocs-material ;;
     # The help lists the installed themes.

@@ -134,7 +134,7 @@ install_wheel() (
   python3 -B deploy/wheel/wheel_builder.py "$(native_runtime)" "$work" .run/build && pip_install "$work/venv" "$work"/*.whl
 )
 run_manual() {
-  has_packages python3-sklearn python3-venv || return 0
+  has_packages python3-aiohttp python3-sklearn python3-venv || return 0
   install_kafka --current
   build && publish && step venv "installation of the wheel" install_wheel || return
   export ANALYTICS_TEST_VENV=$work/venv

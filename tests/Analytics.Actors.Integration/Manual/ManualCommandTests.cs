@@ -30,6 +30,7 @@ public class ManualCommandTests
     [InlineData("docs/migration.md")]
     [InlineData("docs/raw-telemetry.md")]
     [InlineData("docs/recipes.md")]
+    [InlineData("docs/http-service.md")]
     [InlineData("docs/log-tutorial.md")]
     [InlineData("docs/model-tutorial.md")]
     public Task The_commands_of_a_page_run_as_printed(string page) => FollowAsync(page);
