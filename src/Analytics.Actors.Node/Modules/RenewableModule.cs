@@ -12,7 +12,12 @@ internal sealed class RenewableModule(VersionedModule first, Func<VersionedModul
 {
     private readonly Lock gate = new();
     private readonly Renewal renewal = new(time);
+    private readonly FirstFailures firstFailures = new(time);
+    private readonly HarmfulInputs harmful = new();
     private readonly HashSet<VersionedModule> replaced = [];
+
+    // The instances that each run one harmful input.
+    private readonly HashSet<VersionedModule> isolated = [];
     private readonly TaskCompletionSource idle = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile VersionedModule current = first;
     private volatile VersionedModule? candidate;
@@ -74,48 +79,72 @@ internal sealed class RenewableModule(VersionedModule first, Func<VersionedModul
         lock (gate) return unloading ??= UnloadAsync();
     }
 
-    public IModule Take()
+    public IModule Take(ScheduledCall call)
     {
-        if (candidate is null) return current;
+        if (harmful.Contains(call) && TryCreate() is { } own)
+        {
+            lock (gate) isolated.Add(own);
+            return own;
+        }
+
+        // A replayed call has failed before, so it is no test of a new instance.
+        if (candidate is null || call.Call.IsReplay) return current;
         lock (gate)
         {
             if (callsLeft == 0) return current;
+            if (callsLeft == Renewal.TrialCalls && renewal.TryPassOver(call.Call)) return current;
             callsLeft--;
             busy = (time.GetTimestamp(), callTimeout);
             return candidate;
         }
     }
 
-    public void Returned(IModule instance, bool isSuccess)
+    public void Returned(IModule instance, ScheduledCall call, bool isSuccess)
     {
-        if (candidate is null) return;
+        var isHealthy = candidate is null && !firstFailures.HasAny;
+        var isRoutine = isSuccess && isHealthy && instance == current;
+        if (isRoutine) return;
         lock (gate)
         {
-            var isCandidate = candidate == instance;
-            if (isCandidate && isSuccess)
-            {
-                (current, candidate) = (candidate!, current);
-                renewal.Succeeded();
-                warn($"A call of module {Name} has succeeded in a new instance (version {Version}), which replaces the failing instance.");
-            }
-
-            if (isSuccess ? instance == current : isCandidate && ++failures == Renewal.TrialCalls) SetCandidate(null);
+            if (instance == current) CurrentReturned(call, isSuccess);
+            else if (instance == candidate) CandidateReturned(call.Call, isSuccess);
+            else if (instance is VersionedModule own && isolated.Remove(own)) Discard(own);
         }
+    }
+
+    private void CurrentReturned(ScheduledCall call, bool isSuccess)
+    {
+        if (!isSuccess)
+        {
+            firstFailures.Failed(call);
+            return;
+        }
+
+        firstFailures.Succeeded(call);
+        if (candidate is not null) SetCandidate(null);
+    }
+
+    private void CandidateReturned(ModuleCall call, bool isSuccess)
+    {
+        if (!isSuccess)
+        {
+            if (failures == 0) renewal.OpeningFailed(call);
+            failures++;
+            if (failures == Renewal.TrialCalls) SetCandidate(null);
+            return;
+        }
+
+        (current, candidate) = (candidate!, current);
+        renewal.Succeeded();
+        harmful.Replaced(firstFailures);
+        warn($"A call of module {Name} has succeeded in a new instance (version {Version}), which replaces the failing instance.");
+        SetCandidate(null);
     }
 
     private void Load()
     {
         var begunAt = time.GetTimestamp();
-        VersionedModule? created = null;
-        try
-        {
-            created = create();
-        }
-        catch (ModuleLoadException failure)
-        {
-            warn($"Module {Name} cannot create another instance, and continues with its running instance. Cause: {failure.Message}");
-        }
-
+        var created = TryCreate();
         lock (gate)
         {
             renewal.Loaded(time.GetElapsedTime(begunAt));
@@ -125,9 +154,27 @@ internal sealed class RenewableModule(VersionedModule first, Func<VersionedModul
         Exit();
     }
 
+    private VersionedModule? TryCreate()
+    {
+        try
+        {
+            return create();
+        }
+        catch (ModuleLoadException failure)
+        {
+            warn($"Module {Name} cannot create another instance, and continues with its running instance. Cause: {failure.Message}");
+            return null;
+        }
+    }
+
+    private void Discard(VersionedModule unused)
+    {
+        if (replaced.Add(unused)) _ = DisposeLaterAsync(unused);
+    }
+
     private void SetCandidate(VersionedModule? next)
     {
-        if (candidate is { } unused && replaced.Add(unused)) _ = DisposeLaterAsync(unused);
+        if (candidate is { } unused) Discard(unused);
         candidate = next;
         failures = 0;
         busy = default;

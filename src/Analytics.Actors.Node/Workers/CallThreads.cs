@@ -185,13 +185,12 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
             outcome = ModuleErrors.Outcome(failure, module);
         }
 
-        source?.Returned(module, outcome.IsSuccess && !cancellation.IsCancellationRequested);
+        source?.Returned(module, call, outcome.IsSuccess && !cancellation.IsCancellationRequested);
         source?.Exit();
         return outcome;
     }
 
-    // A replayed call has failed before, so it is no test of a new instance.
-    private static IModule? InstanceFor(ScheduledCall call) => call is { Code: IInstanceSource source, Call.IsReplay: false } ? source.Take() : call.Code;
+    private static IModule? InstanceFor(ScheduledCall call) => call.Code is IInstanceSource source ? source.Take(call) : call.Code;
 
     // Returns the outcomes of the stations, or else the error of the whole group.
     private static async ValueTask<(CallOutcome[]?, CallOutcome)> CallAsync(ScheduledCall call, CallGroup group, CancellationToken cancellation)
@@ -213,7 +212,7 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
             error = ModuleErrors.Outcome(failure, call.Code);
         }
 
-        source?.Returned(module!, Array.Exists(outcomes ?? [], outcome => outcome.IsSuccess) && !cancellation.IsCancellationRequested);
+        source?.Returned(module!, call, Array.Exists(outcomes ?? [], outcome => outcome.IsSuccess) && !cancellation.IsCancellationRequested);
         source?.Exit();
         return (outcomes, error);
     }

@@ -14,10 +14,10 @@ internal interface IInstanceSource
 
     void Exit();
 
-    /// <summary>Returns the instance for the next call.</summary>
-    IModule Take();
+    /// <summary>Returns the instance for a call. This may run a constructor.</summary>
+    IModule Take(ScheduledCall call);
 
-    void Returned(IModule instance, bool isSuccess);
+    void Returned(IModule instance, ScheduledCall call, bool isSuccess);
 }
 
 /// <summary>Adapts a user's class to <see cref="IModule"/>.</summary>

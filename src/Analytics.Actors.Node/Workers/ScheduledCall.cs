@@ -28,6 +28,9 @@ internal class ScheduledCall(ModuleCall moduleCall, Action<ModuleCall, CallRepor
     /// <summary>The calls that status and metrics count for this call. A group that has timed out counts once, because its calls may run elsewhere.</summary>
     public IEnumerable<ScheduledCall> Counted => Group is null || IsTimedOut ? [this] : Group.Calls;
 
+    /// <summary>The timestamp at which the call's code started.</summary>
+    public long BegunAt => begunAt;
+
     /// <summary>The code that runs the call on a thread.</summary>
     public IModule? Code { get; set; }
 

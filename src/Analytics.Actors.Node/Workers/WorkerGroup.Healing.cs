@@ -10,6 +10,7 @@ internal sealed partial class WorkerGroup
     private static readonly TimeSpan PassLimit = TimeSpan.FromSeconds(2);
 
     private readonly Renewal renewal;
+    private readonly HarmfulInputs harmful = new();
 
     /// <inheritdoc cref="IRenewable.Renew"/>
     public void Renew()
@@ -27,16 +28,18 @@ internal sealed partial class WorkerGroup
     {
         if (!isSuccess)
         {
-            if (!call.Call.IsReplay && slot.DrainingSince is null) Blame(slot, call.Call);
+            if (slot.DrainingSince is null) Blame(slot, call);
             return;
         }
 
         var isCandidate = slot is { TrialCalls: not null, DrainingSince: null };
         slot.TrialCalls = null;
         slot.Health.Succeeded();
+        slot.FirstFailures.Succeeded(call);
         foreach (var other in slots)
         {
             if (other == slot || other.DrainingSince is not null) continue;
+            if (isCandidate) harmful.Replaced(other.FirstFailures);
             // Either the candidate replaces the old processes, or they work again and it is not needed.
             if (isCandidate || other.TrialCalls is not null) Drain(other);
             if (other.Health.Errors == 0) continue;
@@ -49,32 +52,61 @@ internal sealed partial class WorkerGroup
         log.Renewed(slot.Worker.ProcessId);
     }
 
-    private void Blame(WorkerSlot slot, ModuleCall call)
+    private void Blame(WorkerSlot slot, WorkerCall call)
     {
-        if (slot.TrialCalls is not null)
+        // In an outage, a process that was already failing must stay.
+        var mayHaveBrokenProcess = slot.Health.Errors == 0 && harmful.Contains(call);
+        if (mayHaveBrokenProcess)
         {
-            if (--slot.TrialCalls == 0) Drain(slot);
-        }
-        else if (slot.Health.Failed(call) && HasWorkingProcess(TimeSpan.MaxValue) && slots.TrueForAll(other => other.IsReady) && renewal.TryBegin())
-        {
-            log.Broken(slot.Worker.ProcessId, slot.Health.Errors);
+            log.Harmed(slot.Worker.ProcessId, Subject(call));
             Drain(slot);
+            return;
         }
+
+        slot.FirstFailures.Failed(call);
+        if (call.Call.IsReplay) return;
+        if (slot.TrialCalls is null) BlameEstablished(slot, call.Call);
+        else BlameCandidate(slot, call.Call);
+    }
+
+    private void BlameCandidate(WorkerSlot slot, ModuleCall call)
+    {
+        if (slot.TrialCalls == Renewal.TrialCalls) renewal.OpeningFailed(call);
+        slot.TrialCalls--;
+        if (slot.TrialCalls == 0) Drain(slot);
+    }
+
+    private void BlameEstablished(WorkerSlot slot, ModuleCall call)
+    {
+        var isBroken = slot.Health.Failed(call);
+        var canReplace = isBroken && HasWorkingProcess(TimeSpan.MaxValue) && slots.TrueForAll(other => other.IsReady);
+        if (!canReplace || !renewal.TryBegin()) return;
+        log.Broken(slot.Worker.ProcessId, slot.Health.Errors);
+        harmful.Replaced(slot.FirstFailures);
+        Drain(slot);
     }
 
     // Returns the process for the next call, or null if the call must wait.
     private WorkerSlot? SelectFor(ModuleCall? call)
     {
-        WorkerSlot? best = null;
+        WorkerSlot? best = null, candidate = null;
         foreach (var slot in slots)
         {
             if (slot.Calls.Count >= slot.MaxCalls) continue;
-            if (slot.TrialCalls is not null) return slot;
+            if (slot.TrialCalls is not null)
+            {
+                candidate = slot;
+                continue;
+            }
+
             if (call is not null && slot.Health.ShouldPass(call) && HasWorkingProcess(PassLimit)) continue;
             if (best is null || (slot.Calls.Count, slot.Health.Errors).CompareTo((best.Calls.Count, best.Health.Errors)) < 0) best = slot;
         }
 
-        return best;
+        if (candidate is null || best is null) return candidate ?? best;
+        var next = call ?? groups?.Waiting.FirstOrDefault()?.Call;
+        var isOpening = next is not null && candidate.TrialCalls == Renewal.TrialCalls;
+        return isOpening && renewal.TryPassOver(next!) ? best : candidate;
     }
 
     private bool HasWorkingProcess(TimeSpan busyMax) =>

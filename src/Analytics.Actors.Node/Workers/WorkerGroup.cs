@@ -444,23 +444,13 @@ internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsy
     {
         if (isClosed) return;
         if (isRetired) EndQueued(CallOutcome.Deferred);
-        while (suspects.Count > 0 && slots.Find(slot => IsOpen(slot) && slot.Calls.Count == 0) is { } empty)
+        bool hasNewSuspect;
+        do
         {
-            Send(empty, suspects.Dequeue());
-            empty.IsAlone = true;
+            SendSuspects();
+            hasNewSuspect = SendWaiting();
         }
-
-        // One process receives no new calls, so that it becomes free for the suspects, which must run alone.
-        var draining = suspects.Count == 0 || slots.Exists(slot => slot.IsAlone)
-            ? null : slots.Where(IsOpen).MinBy(slot => slot.Calls.Count);
-        foreach (var slot in slots) slot.MaxCalls = IsOpen(slot) && slot != draining ? limits.Threads + Ahead(slot) : 0;
-        while (waiting.Count > 0 || groups is { ReadyGroups: > 0 })
-        {
-            if (SelectFor(waiting.Peek()?.Call) is not { } free) break;
-            if (waiting.Take() is { } next) Send(free, next);
-            // A group is formed as late as possible, so that it takes every call that has become ready.
-            else if (groups!.Take() is { } group) Send(free, new WorkerCall(group.Calls[0].Call, group.OnFailure, group));
-        }
+        while (hasNewSuspect);
 
         foreach (var slot in slots)
             if (slot.Calls.Count > 0) slot.Worker.Flush();
@@ -469,6 +459,41 @@ internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsy
         if (Backlog == 0 && isRetired) slots.ForEach(Drain);
         ScheduleCheck();
     }
+
+    private void SendSuspects()
+    {
+        while (suspects.Count > 0 && slots.Find(slot => IsOpen(slot) && slot.Calls.Count == 0) is { } empty)
+        {
+            Send(empty, suspects.Dequeue());
+            empty.IsAlone = true;
+        }
+    }
+
+    // Returns true if it has stopped at a harmful input, which has become a suspect.
+    private bool SendWaiting()
+    {
+        // One process receives no new calls, so that it becomes free for the suspects, which must run alone.
+        var draining = suspects.Count == 0 || slots.Exists(slot => slot.IsAlone)
+            ? null : slots.Where(IsOpen).MinBy(slot => slot.Calls.Count);
+        foreach (var slot in slots) slot.MaxCalls = IsOpen(slot) && slot != draining ? limits.Threads + Ahead(slot) : 0;
+        while (waiting.Count > 0 || groups is { ReadyGroups: > 0 })
+        {
+            if (SelectFor(waiting.Peek()?.Call) is not { } free) break;
+            if ((waiting.Take() ?? TakeGroup()) is not { } next) continue;
+            if (harmful.Contains(next))
+            {
+                suspects.Enqueue(next);
+                return true;
+            }
+
+            Send(free, next);
+        }
+
+        return false;
+    }
+
+    // A group is formed as late as possible, so that it takes every call that has become ready.
+    private WorkerCall? TakeGroup() => groups!.Take() is { } group ? new WorkerCall(group.Calls[0].Call, group.OnFailure, group) : null;
 
     // The timer stays off for an idle module.
     private void ScheduleCheck()
@@ -551,7 +576,7 @@ internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsy
     {
         if (isClosed || isRetired) return;
         isProbed = false;
-        var slot = new WorkerSlot(time.GetTimestamp()) { TrialCalls = trialCalls };
+        var slot = new WorkerSlot(time) { TrialCalls = trialCalls };
         slots.Add(slot);
         slot.Worker = start(this);
     }
@@ -611,12 +636,13 @@ internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsy
         else if (!slot.IsHung && call.Overdue(time) >= KillGrace)
         {
             slot.IsHung = true;
-            var stations = call.Group is { Calls.Count: > 1 and var count } ? $"{count} stations"
-                : $"{(call.Call.Module.HandlerOf is null ? "station" : "batch")} {call.Call.Input.Station}";
-            log.Hung(slot.Worker.ProcessId, stations, call.Elapsed(time));
+            log.Hung(slot.Worker.ProcessId, Subject(call), call.Elapsed(time));
             slot.Worker.Kill();
         }
     }
+
+    private static string Subject(WorkerCall call) => call.Group is { Calls.Count: > 1 and var count } ? $"{count} stations"
+        : $"{(call.Call.Module.HandlerOf is null ? "station" : "batch")} {call.Call.Input.Station}";
 
     private void CheckMemory()
     {

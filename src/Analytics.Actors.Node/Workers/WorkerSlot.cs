@@ -4,10 +4,10 @@ using Analytics.Actors.Node.Workers.Healing;
 namespace Analytics.Actors.Node.Workers;
 
 /// <summary>A worker process and its assigned calls. The first calls in the list are running, one per thread.</summary>
-internal sealed class WorkerSlot(long begunAt)
+internal sealed class WorkerSlot(TimeProvider time)
 {
     public IWorker Worker { get; set; } = null!;
-    public long BegunAt => begunAt;
+    public long BegunAt { get; } = time.GetTimestamp();
     public List<WorkerCall> Calls { get; } = [];
 
     /// <summary>The maximum number of calls that the process may hold in the current dispatch.</summary>
@@ -15,6 +15,8 @@ internal sealed class WorkerSlot(long begunAt)
     public bool IsReady { get; set; }
 
     public WorkerHealth Health { get; } = new();
+
+    public FirstFailures FirstFailures { get; } = new(time);
 
     /// <summary>For a process that was started as the candidate of a <see cref="Renewal"/>, the calls that it may still fail. Null after a success.</summary>
     public int? TrialCalls { get; set; }

@@ -1,3 +1,5 @@
+using Analytics.Actors.Core.Modules;
+
 namespace Analytics.Actors.Node.Workers.Healing;
 
 /// <summary>
@@ -16,6 +18,7 @@ internal sealed class Renewal(TimeProvider time)
     private long? begunAt;
     private TimeSpan pause;
     private int attempts;
+    private InputId? failedOpening;
 
     /// <summary>Returns true if the backoff has passed, and starts the next one.</summary>
     public bool TryBegin()
@@ -30,6 +33,19 @@ internal sealed class Renewal(TimeProvider time)
     public void Loaded(TimeSpan took) => pause = TimeSpan.FromTicks(Math.Max(pause.Ticks, took.Ticks * (1 + LoadFactor)));
 
     public void Succeeded() => attempts = 0;
+
+    /// <summary>Records that the first call of a candidate has failed.</summary>
+    public void OpeningFailed(ModuleCall call) => failedOpening = InputId.Of(call);
+
+    /// <summary>
+    /// Returns true once if the previous candidate began with this input. It may have broken that candidate, so an old worker should take the call.
+    /// </summary>
+    public bool TryPassOver(ModuleCall call)
+    {
+        if (failedOpening != InputId.Of(call)) return false;
+        failedOpening = null;
+        return true;
+    }
 }
 
 /// <summary>A module that can load its running code again, to replace broken resources such as a dropped connection.</summary>

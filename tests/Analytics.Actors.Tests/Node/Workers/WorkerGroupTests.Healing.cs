@@ -85,6 +85,60 @@ public sealed partial class WorkerGroupTests
         innocent.ShouldBe(CallOutcomeKind.Result);
     }
 
+    [Fact]
+    public void Two_candidates_in_a_row_do_not_begin_with_the_same_input()
+    {
+        StartReady();
+        group!.Renew();
+        workers[1].Ready();
+        Fail(workers[1], "bad", "victim");
+        workers[1].End("ended");
+        Pass(TimeSpan.FromSeconds(2));
+        group.Renew();
+        workers[2].Ready();
+
+        Fail(workers[0], "bad");
+        Call("victim");
+        workers[2].Complete("victim");
+
+        workers[0].HasEnd.ShouldBeTrue();
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void An_input_with_which_two_processes_began_to_fail_runs_alone_and_its_failure_ends_the_process(bool failsAgain)
+    {
+        StartReady();
+        for (var renewals = 0; renewals < 2; renewals++)
+        {
+            Fail(workers[^1], "bad", "victim");
+            Pass(TimeSpan.FromSeconds(2));
+            group!.Renew();
+            workers[^1].Ready();
+            Call("victim");
+            workers[^1].Complete("victim");
+            workers[^2].End("ended");
+        }
+
+        Call("bad", "next");
+        workers[2].Calls.ShouldBe(["bad"]);
+        if (failsAgain) workers[2].Raise("bad", "error");
+        else workers[2].Complete("bad");
+
+        (workers[2].HasEnd, workers[2].Calls.Count).ShouldBe((failsAgain, failsAgain ? 0 : 1));
+    }
+
+    private void Fail(FakeWorker worker, params string[] stations)
+    {
+        foreach (var station in stations)
+        {
+            Call(station);
+            Pass(TimeSpan.FromMilliseconds(1));
+            worker.Raise(station, "error");
+        }
+    }
+
     private void StartReady(int processes = 1)
     {
         Start(processes, threads: 1);
