@@ -135,9 +135,9 @@ internal sealed class TopicAdmin : IDisposable
         }
     }
 
-    /// <summary>Returns the max.message.bytes of each topic, which applies after compression. The result is empty if the brokers do not report it.</summary>
-    public async Task<IReadOnlyDictionary<string, int>> GetSizeLimitsAsync(IReadOnlyCollection<string> topics) =>
-        await IsEmbeddedAsync().ConfigureAwait(false) ? new Dictionary<string, int>() : await changes.MessageBytesAsync(topics).ConfigureAwait(false);
+    /// <summary>Returns the options of the topics, as far as the brokers report them. The embedded broker reports none.</summary>
+    public async Task<TopicConfigurations> GetConfigurationsAsync(IReadOnlyCollection<string> topics) =>
+        await IsEmbeddedAsync().ConfigureAwait(false) ? TopicConfigurations.None : await changes.DescribeAsync(topics).ConfigureAwait(false);
 
     /// <summary>Deletes empty consumer groups and their offsets.</summary>
     /// <returns>The reason why a group could not be deleted; null on success.</returns>

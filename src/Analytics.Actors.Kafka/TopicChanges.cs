@@ -13,7 +13,7 @@ internal sealed class TopicChanges(IAdminClient admin, TimeSpan timeout)
     // Kafka's recommendation for topics that must survive a broker failure. The number of brokers caps it.
     private const int FallbackReplicas = 3;
     private const string ReplicasOption = "default.replication.factor";
-    private const string SizeOption = "max.message.bytes";
+    private const string SizeOption = TopicConfigurations.SizeOption;
     private const int ManagedBytesMax = 8 * 1024 * 1024;
     private const string InternalPrefix = "__";
     private static readonly TimeSpan DescribeTimeout = TimeSpan.FromSeconds(3);
@@ -87,26 +87,9 @@ internal sealed class TopicChanges(IAdminClient admin, TimeSpan timeout)
         }
     }
 
-    /// <summary>Returns the max.message.bytes of each topic. The result is empty if the brokers do not report the limits to this user.</summary>
-    public async Task<IReadOnlyDictionary<string, int>> MessageBytesAsync(IEnumerable<string> topics)
-    {
-        try
-        {
-            var resources = topics.Select(topic => new ConfigResource { Type = ResourceType.Topic, Name = topic });
-            var responses = await admin.DescribeConfigsAsync(resources,
-                new DescribeConfigsOptions { RequestTimeout = timeout < DescribeTimeout ? timeout : DescribeTimeout })
-                .ConfigureAwait(false);
-            return responses.Where(response => response.Entries.ContainsKey(SizeOption))
-                .ToDictionary(response => response.ConfigResource.Name, response => int.Parse(response.Entries[SizeOption].Value, CultureInfo.InvariantCulture),
-                    StringComparer.Ordinal);
-        }
-        catch (KafkaException)
-        {
-            // This requires the DescribeConfigs ACL, and the embedded broker does not support it. Without a response, the first rejected record reveals the
-            // limit.
-            return new Dictionary<string, int>();
-        }
-    }
+    /// <inheritdoc cref="TopicConfigurations.ReadAsync"/>
+    public Task<TopicConfigurations> DescribeAsync(IEnumerable<string> topics) =>
+        TopicConfigurations.ReadAsync(admin, topics, timeout < DescribeTimeout ? timeout : DescribeTimeout);
 
     /// <summary>Deletes topics. Topics that do not exist are skipped.</summary>
     public async Task DeleteAsync(IReadOnlyCollection<string> topics)

@@ -7,7 +7,7 @@ namespace Analytics.Actors.Simulation;
 /// <summary>The records, pipeline and final checks of a run. The command line option of a workload is its name in lower case.</summary>
 internal enum WorkloadKind
 {
-    Standard, Telemetry, Warm, Handlers, Forecasts, Liveness, Reliability, Sessions, Transactions, Backlog, Timestamps, Outages, Models, Mirrors,
+    Standard, Telemetry, Warm, Handlers, Forecasts, Liveness, Reliability, Sessions, Transactions, Backlog, Timestamps, Outages, Models, Mirrors, Uploads,
 }
 
 internal enum Verdict { Right = 0, Crash = 3, WrongData = 4, NoProgress = 5 }
@@ -41,6 +41,7 @@ internal static class Simulator
         WorkloadKind.Outages => OutageSimulator.Run(seed, bug, nodes, keepsHistory),
         WorkloadKind.Models => ModelSimulator.Run(seed, bug, nodes, keepsHistory),
         WorkloadKind.Mirrors => MirrorSimulator.Run(seed, bug, nodes, keepsHistory),
+        WorkloadKind.Uploads => UploadSimulator.Run(seed, bug, nodes, keepsHistory),
         _ => RunStandard(seed, bug, nodes, keepsHistory),
     };
 

@@ -71,6 +71,7 @@ internal sealed class Batch(PendingBatch opening, string module)
         Revision = saved.Revision;
         RevisionDueMs = saved.RevisionDueMs;
         IsReprocessed = saved.IsReprocessed;
+        HasLostResults = saved.HasLostResults;
         RecordMs = saved.RecordMs;
         SlowestMs = saved.SlowestMs;
         PipelineVersion = saved.PipelineVersion;
@@ -153,6 +154,12 @@ internal sealed class Batch(PendingBatch opening, string module)
 
     /// <summary>True if no announced station has an outstanding outcome.</summary>
     public bool HasAllOutcomes => members.Awaited == 0;
+
+    /// <summary>True if a result or a revision has become a dead letter that no upload reports.</summary>
+    public bool HasLostResults { get; set; }
+
+    /// <inheritdoc cref="BatchRevision.IsComplete"/>
+    private bool IsComplete => HasAllOutcomes && !HasLostResults;
 
     /// <summary>When the batch's next timer is due, in ms; null if it only waits for outcomes.</summary>
     public long? DueMs => Phase switch
@@ -324,7 +331,7 @@ internal sealed class Batch(PendingBatch opening, string module)
     {
         var provenance = content.ProvenanceOf(PipelineVersion, RecordMs);
         var value = Write(content, configuration, provenance, nowMs);
-        var revision = new BatchRevision(Revision, HasAllOutcomes);
+        var revision = new BatchRevision(Revision, IsComplete);
         var upload = new BatchUpload(configuration.OutputTopic, Key.BatchId, value, revision, UploadVersion.Of(provenance), traces);
         var (origin, lastRevision) = upload.Send(outputs, nowMs);
         // A divided upload uses one revision for each part.
@@ -343,7 +350,7 @@ internal sealed class Batch(PendingBatch opening, string module)
     private byte[] Write(in UnreportedOutcomes content, ModuleConfiguration configuration, in Provenance provenance, long nowMs) =>
         UploadWriter.Batch(
             Key.BatchId, Key.Module, configuration.UploadFormat, content.Results, ExpectedCount, content.Failed, content.Missing, Revision, provenance, nowMs,
-            IsReprocessed, isComplete: configuration.Handler is null ? null : HasAllOutcomes);
+            IsReprocessed, isComplete: configuration.Handler is null ? null : IsComplete);
 
     private void Begin(long nowMs, long deadlineMs)
     {

@@ -162,6 +162,7 @@ internal sealed class BatchRegister(
         Changed(batch);
         outputs.Raise(new OutcomeAccepted(outputs.Shard, key.Module, key.BatchId, own.Station));
         if (isLate) RejectLate(outcome, own, nowMs);
+        if (isLate && outcome.Outcome == Outcome.Result) batch.HasLostResults = true;
         if (module is null)
         {
             // No revision is uploaded for a removed module.
@@ -199,6 +200,14 @@ internal sealed class BatchRegister(
     public void SetRevision(Batch batch, int revision)
     {
         batch.Revision = revision;
+        Changed(batch);
+    }
+
+    /// <summary>Records that an upload of a batch has become a dead letter.</summary>
+    public void ResultsLost(BatchKey key)
+    {
+        if (!finished.TryGetValue(key, out var batch)) return;
+        batch.HasLostResults = true;
         Changed(batch);
     }
 

@@ -63,6 +63,7 @@ internal struct BatchRows
             Revision = last.Revision,
             RevisionDueMs = last.RevisionDueMs,
             IsReprocessed = last.Reprocessed,
+            HasLostResults = last.LostResults,
             RecordMs = last.RecordMs,
             SlowestMs = last.SlowestMs,
             PipelineVersion = last.HasPipelineVersion ? last.PipelineVersion : null,
@@ -186,6 +187,7 @@ internal readonly struct SavedBatch
     public required int Revision { get; init; }
     public required long RevisionDueMs { get; init; }
     public required bool IsReprocessed { get; init; }
+    public required bool HasLostResults { get; init; }
     public required long RecordMs { get; init; }
     public required long SlowestMs { get; init; }
     public required long? PipelineVersion { get; init; }

@@ -16,6 +16,7 @@ internal sealed class BatchStateWriter
     {
         // Results almost always share one version, so the row holds it once.
         var version = VersionOf(members);
+        state.Flag(BatchState.LostResultsFieldNumber, batch.HasLostResults);
         state.Number(BatchState.SlowestMsFieldNumber, batch.SlowestMs);
         state.Text(BatchState.VersionFieldNumber, version);
         if (batch.PipelineVersion is { } number) state.OptionalNumber(BatchState.PipelineVersionFieldNumber, number);

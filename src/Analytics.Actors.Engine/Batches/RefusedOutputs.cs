@@ -5,8 +5,8 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Records.Json;
+using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Outputs;
-using Analytics.Actors.Engine.Routing;
 
 namespace Analytics.Actors.Engine.Batches;
 
@@ -14,8 +14,12 @@ namespace Analytics.Actors.Engine.Batches;
 /// Handles the outputs that the brokers reject. A shard cannot foresee a rejection for size if the producer compresses, if the topic's limit has been
 /// lowered, or if an ACL hides that limit.
 /// </summary>
-internal sealed class RefusedOutputs(ShardOutputs outputs, BatchRegister batches)
+/// <remarks>Invariant: the revisions of a batch reach Kafka in order, and none says that the batch is complete after an earlier one was lost. The outbox can
+/// only append. If a rejected upload has a later revision behind it, all entries behind it are therefore withdrawn and queued again.</remarks>
+internal sealed class RefusedOutputs(ShardOutputs outputs, BatchRegister batches, IBatchHandlers handlers)
 {
+    private const string OutputRefused = "output-refused";
+
     /// <summary>
     /// Replaces an entry that the broker rejected after it accepted all earlier entries of the destination, with its parts or with a dead letter. Later
     /// entries wait until that change has committed.
@@ -25,16 +29,22 @@ internal sealed class RefusedOutputs(ShardOutputs outputs, BatchRegister batches
         if (outputs.Outbox.Refused(destination, sequence) is not { } entry) return;
         // A dead letter that the dead letter topic rejects is still in the store.
         if (destination.Topic == outputs.Settings.DeadLetterTopic) return;
-        var (code, bytes) = ("output-refused", entry.Value);
-        if (isTooLarge && BatchUpload.Of(entry) is { } upload)
+        if (BatchUpload.Of(entry) is not { } upload)
         {
-            var hasHandler = outputs.Settings.Pipeline.Modules.Values.Any(module => module.OutputTopic == upload.Topic && module.Handler is not null);
-            if (!hasHandler && TryDivide(upload, destination, nowMs)) return;
-            (code, bytes) = (DeadLetter.PayloadRefused, Wrap(upload));
+            Reject(entry, OutputRefused, entry.Value, why, nowMs);
+            return;
         }
 
-        var reason = new Rejection(code, $"{destination} rejected output record {Header.OriginOf(entry)}: {why}");
-        outputs.Reject(DeadLetter.Of(new SourcePartition(destination.Topic, 0, destination.Partition), -1, 0, "", reason, bytes, nowMs));
+        var later = HasLaterRevision(upload, destination) ? Withdraw(destination, sequence) : [];
+        if (isTooLarge && DividerOf(upload) is { } divider && (divider.CanShrink || divider.ResultCount > 0))
+        {
+            Divide(upload, divider, later, nowMs);
+            return;
+        }
+
+        if (isTooLarge) Reject(entry, DeadLetter.PayloadRefused, Wrap(upload), why, nowMs);
+        else Reject(entry, OutputRefused, entry.Value, why, nowMs);
+        ContinueWithout(upload, later);
     }
 
     /// <summary>Sends the payload of the dead letter <see cref="DeadLetter.PayloadRefused"/> again, with its headers.</summary>
@@ -45,7 +55,7 @@ internal sealed class RefusedOutputs(ShardOutputs outputs, BatchRegister batches
         var payload = JsonMarshal.GetRawUtf8Value(stored.GetProperty("payload")).ToArray();
         var version = UploadVersion.Read(deadLetter.Bytes);
         var upload = new BatchUpload(deadLetter.Source.Topic, stored.GetProperty("batch_id").GetString()!, payload, revision, version, default);
-        if (outputs.FindExcess(upload.Topic, upload.BatchId, payload.Length, upload.BatchId) is not { } excess) upload.SendWhole(outputs, nowMs);
+        if (outputs.FindExcess(upload.Topic, upload.RecordBytes) is not { } excess) upload.SendWhole(outputs, nowMs);
         else outputs.Reject(deadLetter with { Reason = new(DeadLetter.PayloadRefused, $"The payload {excess}."), TimeMs = nowMs, ReplayOf = deadLetter.Id });
     }
 
@@ -58,41 +68,74 @@ internal sealed class RefusedOutputs(ShardOutputs outputs, BatchRegister batches
         return json.Add(",\"payload\":"u8).Add(upload.Value).Add("}"u8).ToArray();
     }
 
-    private bool TryDivide(BatchUpload upload, TopicPartition destination, long nowMs)
+    private static bool IsLaterRevision(OutboxEntry entry, in BatchUpload upload)
     {
-        if (UploadDivider.Read(upload.Value) is not { } divider || divider is { CanShrink: false, ResultCount: 0 }) return false;
+        if (!entry.Headers.Contains(new(Header.Batch, upload.BatchId)) || BatchUpload.Of(entry)?.Revision is not { } revision) return false;
+        return revision.IsRecomputed == upload.Revision.IsRecomputed && revision.Number > upload.Revision.Number;
+    }
+
+    private bool HasLaterRevision(BatchUpload upload, TopicPartition destination) =>
+        outputs.Outbox.PendingFor(destination.Equals).Any(entry => IsLaterRevision(entry, upload));
+
+    private List<OutboxEntry> Withdraw(TopicPartition destination, long refusedSequence)
+    {
+        var withdrawn = outputs.Outbox.Withdraw(destination);
+        outputs.Raise(new OutputsWithdrawn(outputs.Shard, destination, refusedSequence, withdrawn[^1].Sequence));
+        return withdrawn;
+    }
+
+    private void Reject(OutboxEntry entry, string code, byte[] bytes, string why, long nowMs)
+    {
+        var destination = entry.Destination;
+        var reason = new Rejection(code, $"{destination} rejected output record {Header.OriginOf(entry)}: {why}");
+        outputs.Reject(DeadLetter.Of(new SourcePartition(destination.Topic, 0, destination.Partition), -1, 0, "", reason, bytes, nowMs));
+    }
+
+    private ModuleConfiguration? WriterOf(string topic) => outputs.Settings.Pipeline.Modules.Values.FirstOrDefault(module => module.OutputTopic == topic);
+
+    // Returns null for the payload of a handler, even if it has the form of a standard upload.
+    private UploadDivider? DividerOf(in BatchUpload upload) => WriterOf(upload.Topic)?.Handler is null ? UploadDivider.Read(upload.Value) : null;
+
+    private void ContinueWithout(BatchUpload lost, List<OutboxEntry> later)
+    {
+        var incomplete = (lost.Revision with { IsComplete = false }).CompleteHeader;
+        foreach (var entry in later) outputs.Requeue(IsLaterRevision(entry, lost) ? Header.With(entry, incomplete) : entry);
+        if (WriterOf(lost.Topic) is { } module) handlers.RevisionLost(new BatchKey(module.Name, lost.BatchId), lost.Revision);
+    }
+
+    // The later uploads that would be rejected too are divided at once, so that the entries need not be withdrawn once for each.
+    private void Divide(BatchUpload refused, UploadDivider divider, List<OutboxEntry> later, long nowMs)
+    {
+        var topic = refused.Topic;
+        var bytesMax = outputs.Settings.UploadBytesMax(topic);
+        outputs.RefusedSizes.Add(topic, refused.RecordBytes, outputs.Settings.UncompressedBytesMax(topic), nowMs);
+        // The number that the last upload of each batch had, and the number of its last part. A replay has its own numbers.
+        Dictionary<(string BatchId, bool IsRecomputed), (int Before, int After)> lastRevisions = [];
         // Only the brokers know whether a result fits, so a result fails only after they have rejected it alone.
-        var bytesMax = divider.CanShrink ? outputs.Settings.UploadBytesMax(upload.Topic) : 0;
-        var batch = upload.Revision.IsRecomputed ? null : batches.Finished.GetValueOrDefault(new BatchKey(divider.Module, upload.BatchId));
-        if (LaterUploadOf(upload, destination) is { } later)
+        SendParts(refused, divider, divider.CanShrink ? bytesMax : 0);
+        foreach (var entry in later)
         {
-            // The parts must follow the later revisions. In a window, they would then replace the newer results of their stations.
-            if (outputs.Settings.Pipeline.Modules.GetValueOrDefault(divider.Module)?.Batch.Kind != BatchKind.Record) return false;
-            upload = upload with { Revision = later.Revision with { Number = later.Revision.Number + 1 } };
-            if (UploadDivider.Read(later.Value) is { } newer) divider.Follow(newer);
+            if (BatchUpload.Of(entry) is { } upload && MustChange(upload) && DividerOf(upload) is { } own) SendParts(upload, own, bytesMax);
+            else outputs.Requeue(entry);
         }
 
-        var (_, revision) = upload.SendParts(divider, PartBytesOf(upload), bytesMax, outputs, nowMs);
-        if (batch is not null) batches.SetRevision(batch, revision);
-        return true;
-    }
+        foreach (var ((batchId, _), (before, after)) in lastRevisions)
+        {
+            var batch = batches.Finished.GetValueOrDefault(new BatchKey(divider.Module, batchId));
+            if (batch?.Revision == before) batches.SetRevision(batch, after);
+        }
 
-    // Returns the last live upload of the same batch that still waits in the outbox.
-    private BatchUpload? LaterUploadOf(in BatchUpload upload, TopicPartition destination)
-    {
-        if (upload.Revision.IsRecomputed) return null;
-        var header = KeyValuePair.Create(Header.Batch, upload.BatchId);
-        var ofBatch = outputs.Outbox.PendingFor(destination.Equals).Where(entry => entry.Headers.Contains(header));
-        return ofBatch.Select(BatchUpload.Of).LastOrDefault(other => other is { Revision.IsRecomputed: false });
-    }
+        bool MustChange(in BatchUpload upload) =>
+            lastRevisions.ContainsKey((upload.BatchId, upload.Revision.IsRecomputed)) || outputs.RefusedSizes.Covers(topic, upload.RecordBytes, nowMs);
 
-    // If the known limit does not explain the rejection, each further rejection halves the size, down to a single result.
-    private int PartBytesOf(in BatchUpload upload)
-    {
-        var size = upload.Value.Length;
-        var knownMax = outputs.Settings.UncompressedBytesMax(upload.Topic);
-        if (size > knownMax) return knownMax;
-        if (size > ShardSettings.BrokerDefaultBytes) return ShardSettings.BrokerDefaultBytes;
-        return size / 2;
+        void SendParts(BatchUpload upload, UploadDivider parts, int resultBytesMax)
+        {
+            var key = (upload.BatchId, upload.Revision.IsRecomputed);
+            var number = upload.Revision.Number;
+            // The batch of a reprocessed record begins with 1 again.
+            var continues = lastRevisions.TryGetValue(key, out var last) && last.Before + 1 == number;
+            var renumbered = continues ? upload with { Revision = upload.Revision with { Number = last.After + 1 } } : upload;
+            lastRevisions[key] = (number, renumbered.SendParts(parts, resultBytesMax, outputs, nowMs).Revision);
+        }
     }
 }

@@ -24,8 +24,8 @@ internal sealed class Outbox
     private readonly HashSet<TopicPartition> removed = [];
 
     // After the broker rejects an entry, its destination is held until a checkpoint has removed that entry. Then it is released.
-    private readonly List<TopicPartition> held = [];
-    private readonly List<TopicPartition> released = [];
+    private readonly List<HeldDestination> held = [];
+    private readonly List<OutboxAcknowledgement> released = [];
 
     // Outputs whose checkpoint was rejected. They are never sent.
     private int notCommitted;
@@ -148,48 +148,48 @@ internal sealed class Outbox
     /// <summary>
     /// Returns the destinations that rejected an entry since the last call. The checkpoint being taken removes those entries.
     /// </summary>
-    public IReadOnlyList<TopicPartition> TakeHeld()
+    public IReadOnlyList<HeldDestination> TakeHeld()
     {
         if (held.Count == 0) return [];
-        TopicPartition[] taken = [.. held];
+        HeldDestination[] taken = [.. held];
         held.Clear();
         return taken;
     }
 
     /// <summary>Makes the entries of a committed checkpoint sendable, and releases the destinations that waited for it.</summary>
-    public void Committed(IReadOnlyList<OutboxEntry> entries, IReadOnlyList<TopicPartition> waited)
+    public void Committed(IReadOnlyList<OutboxEntry> entries, IReadOnlyList<HeldDestination> waited)
     {
         for (var index = 0; index < entries.Count; index++)
             (MessageChannel.Is(entries[index].Destination) ? sendableMessages : sendable).Add(entries[index]);
-        released.AddRange(waited);
+        for (var index = 0; index < waited.Count; index++)
+            released.Add(new OutboxAcknowledgement(waited[index].Destination, channels[waited[index].Destination].AcknowledgedUpTo));
     }
 
     /// <summary>
     /// Handles a rejected checkpoint. Its entries are never sent, and any later checkpoint records only acknowledgements.
     /// </summary>
-    public void NotCommitted(IReadOnlyList<OutboxEntry> entries, IReadOnlyList<TopicPartition> waited)
+    public void NotCommitted(IReadOnlyList<OutboxEntry> entries, IReadOnlyList<HeldDestination> waited)
     {
         notCommitted += entries.Count(entry => !MessageChannel.Is(entry.Destination));
         held.AddRange(waited);
     }
 
     /// <summary>
-    /// Returns all acknowledgements so far. A rejected entry is excluded, because its dead letter has not been committed.
+    /// Returns all acknowledgements so far. Rejected and withdrawn entries are excluded, because their replacements have not been committed.
     /// </summary>
     public IReadOnlyList<OutboxAcknowledgement> AllAcknowledged() =>
     [
         .. channels.OrderBy(channel => channel.Key)
-            .Select(channel =>
-                new OutboxAcknowledgement(
-                    channel.Key, held.Contains(channel.Key) ? channel.Value.AcknowledgedUpTo - 1 : channel.Value.AcknowledgedUpTo))
+            .Select(channel => new OutboxAcknowledgement(
+                channel.Key, held.Find(one => one.Destination == channel.Key)?.RefusedSequence - 1 ?? channel.Value.AcknowledgedUpTo))
             .Where(acknowledged => acknowledged.UpToSequence >= 0),
     ];
 
-    /// <summary>Returns the destinations that were released since the last call.</summary>
-    public IReadOnlyList<TopicPartition> TakeReleased()
+    /// <summary>Returns the destinations that were released since the last call, each with the last entry that has left the outbox.</summary>
+    public IReadOnlyList<OutboxAcknowledgement> TakeReleased()
     {
         if (released.Count == 0) return [];
-        TopicPartition[] taken = [.. released];
+        OutboxAcknowledgement[] taken = [.. released];
         released.Clear();
         return taken;
     }
@@ -232,8 +232,18 @@ internal sealed class Outbox
         if (!channels.TryGetValue(destination, out var channel) || !channel.Entries.TryPeek(out var entry) || entry.Sequence != sequence)
             return null;
         Acknowledged(destination, sequence);
-        held.Add(destination);
+        held.Add(new HeldDestination(destination, sequence));
         return entry.Entry;
+    }
+
+    /// <summary>Removes and returns the entries that wait behind a rejected one. None of them can be sent before the next checkpoint has committed.</summary>
+    public List<OutboxEntry> Withdraw(TopicPartition destination)
+    {
+        Invariant.Require(held.Exists(one => one.Destination == destination));
+        List<OutboxEntry> withdrawn = [.. channels[destination].Entries.Select(queued => queued.Entry)];
+        Acknowledged(destination, long.MaxValue);
+        added.RemoveAll(entry => entry.Destination == destination);
+        return withdrawn;
     }
 
     private OutboxChannel Enqueue(OutboxEntry entry)
@@ -293,3 +303,6 @@ internal sealed class Outbox
         public long AcknowledgedUpTo = -1;
     }
 }
+
+/// <summary>A destination whose entries wait until the replacement of a rejected entry has committed.</summary>
+internal sealed record HeldDestination(TopicPartition Destination, long RefusedSequence);

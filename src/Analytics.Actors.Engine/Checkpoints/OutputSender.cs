@@ -171,10 +171,12 @@ internal sealed class OutputSender(long forgottenAfterMs = 3_600_000)
         PumpAll(nowMs, sends);
     }
 
-    /// <summary>Resumes a destination after the checkpoint with the rejected entry's dead letter has committed.</summary>
-    public void Released(ShardId shard, Epoch epoch, TopicPartition destination, long nowMs, List<OutputSend> sends)
+    /// <summary>Resumes a destination after the checkpoint with the rejected entry's dead letter or parts has committed.</summary>
+    /// <param name="removedUpTo">The last entry that this checkpoint has removed.</param>
+    public void Released(ShardId shard, Epoch epoch, TopicPartition destination, long removedUpTo, long nowMs, List<OutputSend> sends)
     {
         if (!shards.TryGetValue((shard, epoch), out var channels) || !channels.TryGetValue(destination, out var channel)) return;
+        while (channel.Waiting.TryPeek(out var entry) && entry.Sequence <= removedUpTo) channel.Waiting.Dequeue();
         channel.IsHeld = false;
         Pump(channel, nowMs, sends);
     }

@@ -28,17 +28,23 @@ internal sealed class BatchHandlers : IBatchHandlers, IShardTimers
     private readonly HandlerQueue[] queues;
     private readonly Dictionary<string, HandlerQueue> queuesByModule = new(StringComparer.Ordinal);
 
+    // The restored calls that are not in a queue yet.
+    private readonly Queue<HandlerCall> restored = [];
+
     public BatchHandlers(ShardSettings settings, ShardOutputs outputs, CallRegister register)
     {
         pipeline = settings.Pipeline;
         this.outputs = outputs;
         this.register = register;
         rows = new HandlerRows(settings.HasStore);
-        outcomes = new HandlerOutcomes(outputs);
+        outcomes = new HandlerOutcomes(outputs, this);
         foreach (var module in pipeline.Modules.Values.Where(module => module is { Enabled: true, Handler: not null }))
             queuesByModule.Add(module.Name, new HandlerQueue(module, register, rows, outcomes));
         queues = [.. queuesByModule.Values];
     }
+
+    /// <summary>Receives each batch of which a live revision has become a dead letter.</summary>
+    public Action<BatchKey>? OnRevisionLost { get; set; }
 
     public IReadOnlyList<HandlerQueue> Queues => queues;
 
@@ -114,8 +120,19 @@ internal sealed class BatchHandlers : IBatchHandlers, IShardTimers
     /// </summary>
     public void Restore(IEnumerable<EntityState> entities, long nowMs)
     {
-        foreach (var call in rows.Load(entities.Where(row => row.Kind == EntityKind.HandlerCall), register))
-            Enqueue(call, nowMs);
+        foreach (var call in rows.Load(entities.Where(row => row.Kind == EntityKind.HandlerCall), register)) restored.Enqueue(call);
+        while (restored.TryDequeue(out var next)) Enqueue(next, nowMs);
+    }
+
+    public void RevisionLost(BatchKey batch, BatchRevision lost)
+    {
+        if (lost.IsRecomputed) return;
+        OnRevisionLost?.Invoke(batch);
+        foreach (var call in restored.Concat(queuesByModule.GetValueOrDefault(batch.Module)?.Calls ?? []))
+        {
+            var isLater = call.BatchId == batch.BatchId && call.State.Module == batch.Module && call.State.Revision > lost.Number;
+            if (isLater && call.TryMarkIncomplete()) rows.Change(call);
+        }
     }
 
     void IShardTimers.TimePassed(long nowMs) => StartDue(nowMs);

@@ -1,9 +1,15 @@
+using System.Runtime.InteropServices;
+using System.Text.Json;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Records.Binary;
+using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Windows.Shaping;
 using Analytics.Actors.Engine.Batches;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Stations;
+using Google.Protobuf;
 
 namespace Analytics.Actors.Engine.Handlers;
 
@@ -26,6 +32,7 @@ internal sealed class HandlerCall
     {
         Key = key;
         State = state;
+        Bytes = state.Upload.Length;
         Trigger = new Trigger(triggerId, $"{state.Module}.handler") { RecordMs = state.CreatedMs, IsReplay = state.Revision > BatchRevision.LiveMax };
         Trigger.AddBatch(BatchStateMessage.FromMessage(state.Batch));
         foreach (var trace in state.TraceParents) Trigger.AddTrace(trace);
@@ -34,8 +41,14 @@ internal sealed class HandlerCall
     /// <summary>The key of the call's row.</summary>
     public string Key { get; }
 
-    /// <summary>The part of the call that never changes.</summary>
+    /// <summary>The content of the call's row. Only <see cref="TryMarkIncomplete"/> changes it.</summary>
     public HandlerCallState State { get; }
+
+    /// <summary>The size of the upload when the call was created.</summary>
+    public int Bytes { get; }
+
+    /// <summary>True if <see cref="State"/> differs from the call's row.</summary>
+    public bool IsChanged { get; set; }
 
     /// <summary>Counts the attempts, and identifies the call in the <see cref="CallRegister"/>.</summary>
     public Trigger Trigger { get; }
@@ -60,6 +73,20 @@ internal sealed class HandlerCall
         var isComplete = upload.GetJson("complete") is { IsEmpty: false } flag
             ? flag.Span.SequenceEqual("true"u8) : upload.GetJson("missing").Span.SequenceEqual("[]"u8);
         return new BatchRevision(State.Revision, isComplete);
+    }
+
+    /// <summary>Sets the upload's field <c>complete</c> to false, which a handler does not receive. Returns false if that changes nothing.</summary>
+    public bool TryMarkIncomplete()
+    {
+        if (!ReadRevision().IsComplete) return false;
+        var upload = JsonElement.Parse(State.Upload.Span, UploadJson.Options);
+        using var json = new PooledBuffer();
+        json.Add("{"u8);
+        foreach (var field in upload.EnumerateObject().Where(field => field.Name != "complete"))
+            json.AddString(field.Name).Add(":"u8).Add(JsonMarshal.GetRawUtf8Value(field.Value)).Add(","u8);
+        State.Upload = UnsafeByteOperations.UnsafeWrap(json.Add("\"complete\":false}"u8).ToArray());
+        IsChanged = true;
+        return true;
     }
 
     /// <summary>Returns the handler's input. Its fields are slices of the upload.</summary>

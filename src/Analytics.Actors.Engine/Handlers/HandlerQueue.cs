@@ -48,7 +48,7 @@ internal sealed class HandlerQueue(ModuleConfiguration module, CallRegister regi
     public void Add(HandlerCall call)
     {
         calls.AddLast(call);
-        Bytes += call.State.Upload.Length;
+        Bytes += call.Bytes;
         register.Add(call.Trigger, this);
     }
 
@@ -147,7 +147,7 @@ internal sealed class HandlerQueue(ModuleConfiguration module, CallRegister regi
     private void Finish(HandlerCall call, in CallOutcome outcome, long nowMs)
     {
         calls.Remove(call);
-        Bytes -= call.State.Upload.Length;
+        Bytes -= call.Bytes;
         register.Remove(call.Trigger);
         rows.Delete(call);
         outcomes.Finish(call, module, outcome, nowMs);

@@ -75,7 +75,9 @@ internal sealed class HandlerRows(bool hasStore)
         foreach (var call in changed)
         {
             if (!call.HasRow) committing.Add(call);
-            if (!call.HasRow && hasStore) entities.Add(new EntityState(EntityKind.HandlerCall, call.Key, call.State.ToByteArray()));
+            var needsRow = !call.HasRow || call.IsChanged;
+            if (needsRow && hasStore) entities.Add(new EntityState(EntityKind.HandlerCall, call.Key, call.State.ToByteArray()));
+            call.IsChanged = false;
             call.HasRow = true;
             call.HasAttemptsRow |= call.Trigger.Attempts > 0;
             if (!call.HasAttemptsRow) continue;

@@ -551,7 +551,7 @@ internal sealed class NodeCore
         isolation.Dispatch(shard, effects);
         shard.TakeLoads(effects);
         shard.Commands.TakeEnded(effects);
-        foreach (var destination in shard.Outputs.Outbox.TakeReleased()) effects.Add(new ReleaseOutputs(slot.Id, shard.Epoch, destination));
+        foreach (var (destination, upTo) in shard.Outputs.Outbox.TakeReleased()) effects.Add(new ReleaseOutputs(slot.Id, shard.Epoch, destination, upTo));
         shard.TakeMessages(nowMs, effects);
         if (shard.Outputs.Claim.TakeConfirmed() is { } generation) effects.Add(new ConfirmClaim(slot.Id, shard.Epoch, generation));
         if (TakeSendable(shard) is [_, ..] entries) effects.Add(new SendOutputs(slot.Id, shard.Epoch, entries));

@@ -166,7 +166,8 @@ internal sealed record SendOutputs(ShardId Shard, Epoch Epoch, IReadOnlyList<Out
 internal sealed record AnnounceShard(ShardId Shard) : NodeEffect;
 
 /// <summary>Resume sending to a destination, because the dead letter of its rejected entry has committed.</summary>
-internal sealed record ReleaseOutputs(ShardId Shard, Epoch Epoch, TopicPartition Destination) : OutputEffect;
+/// <param name="RemovedUpTo">The entries up to and including this sequence number have left the outbox, and must not be sent.</param>
+internal sealed record ReleaseOutputs(ShardId Shard, Epoch Epoch, TopicPartition Destination, long RemovedUpTo) : OutputEffect;
 
 /// <summary>Notifies the host that the node has finished with the shard, so the revocation can complete.</summary>
 /// <param name="IsGraceful">True if the final checkpoint committed; false if the shard was fenced, lost or ran out of time.</param>

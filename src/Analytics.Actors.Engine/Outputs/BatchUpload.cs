@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Engine.Checkpoints;
@@ -9,8 +8,8 @@ namespace Analytics.Actors.Engine.Outputs;
 /// <summary>One revision of a batch on its way to the outbox. If it is too large for one record, it becomes several revisions.</summary>
 internal readonly record struct BatchUpload(string Topic, string BatchId, byte[] Value, BatchRevision Revision, UploadVersion Version, TraceParents Traces)
 {
-    /// <summary>Returns the bytes that a batch id adds to a record, where it is both the key and a header.</summary>
-    public static int KeyBytesOf(string batchId) => 2 * Encoding.UTF8.GetByteCount(batchId);
+    /// <summary>The <see cref="RecordSize"/> of the undivided upload.</summary>
+    public int RecordBytes => RecordSize.Of(Value.Length, BatchId, BatchId, Version.Module, Traces.Newest is not null);
 
     /// <summary>Returns null if the entry is neither the upload of a batch nor the payload of a handler.</summary>
     public static BatchUpload? Of(OutboxEntry entry)
@@ -25,20 +24,21 @@ internal readonly record struct BatchUpload(string Topic, string BatchId, byte[]
     /// <summary>Returns the origin of the first record, and the number of the last revision.</summary>
     public (Origin? First, int Revision) Send(ShardOutputs outputs, long nowMs)
     {
-        var (bytesMax, uncompressedMax) = (outputs.Settings.UploadBytesMax(Topic), outputs.Settings.UncompressedBytesMax(Topic));
-        // Only the brokers know whether a compressed upload fits. If they reject it, its parts need the numbers of the next revisions.
-        return Value.Length + KeyBytesOf(BatchId) <= (Revision.IsComplete ? bytesMax : uncompressedMax)
-            ? (SendWhole(outputs, nowMs), Revision.Number)
-            : SendParts(UploadDivider.Read(Value)!, uncompressedMax, bytesMax, outputs, nowMs);
+        // Only the brokers know whether a compressed upload fits.
+        var bytesMax = outputs.Settings.UploadBytesMax(Topic);
+        var recordBytes = RecordBytes;
+        var mayFit = recordBytes <= bytesMax && !outputs.RefusedSizes.Covers(Topic, recordBytes, nowMs);
+        return mayFit ? (SendWhole(outputs, nowMs), Revision.Number) : SendParts(UploadDivider.Read(Value)!, bytesMax, outputs, nowMs);
     }
 
     public Origin? SendWhole(ShardOutputs outputs, long nowMs) => outputs.Upload(Topic, BatchId, Value, BatchId, Version, nowMs, Traces, Revision);
 
-    /// <param name="partBytes">The size up to which a record is filled.</param>
-    /// <param name="bytesMax">The size up to which a single result is still sent.</param>
-    public (Origin? First, int Revision) SendParts(UploadDivider divider, int partBytes, int bytesMax, ShardOutputs outputs, long nowMs)
+    /// <inheritdoc cref="Send"/>
+    /// <param name="bytesMax">The record size up to which a single result is still sent.</param>
+    public (Origin? First, int Revision) SendParts(UploadDivider divider, int bytesMax, ShardOutputs outputs, long nowMs)
     {
-        foreach (var (station, result) in divider.FailOversized(bytesMax - KeyBytesOf(BatchId)))
+        var overhead = RecordBytes - Value.Length;
+        foreach (var (station, result) in divider.FailOversized(bytesMax - overhead))
         {
             var reason = new Rejection(
                 DeadLetter.UploadTooLarge,
@@ -49,7 +49,8 @@ internal readonly record struct BatchUpload(string Topic, string BatchId, byte[]
 
         // A batch without a result has no upload.
         if (divider.ResultCount == 0 && Revision is { Number: 1, IsComplete: true }) return (null, 0);
-        var parts = divider.Divide(partBytes - KeyBytesOf(BatchId), Revision.Number);
+        var partBytes = outputs.RefusedSizes.PartBytesMax(Topic, outputs.Settings.UncompressedBytesMax(Topic), nowMs);
+        var parts = divider.Divide(partBytes - overhead, Revision.Number);
         Origin? first = null;
         foreach (var (index, part) in parts.Index())
         {

@@ -14,7 +14,7 @@ internal static class Header
     /// <summary>The revision of an upload, as a decimal number.</summary>
     public const string Revision = "aa-revision";
 
-    /// <summary>Whether every station of the upload's batch has had its outcome: <c>true</c> or <c>false</c>.</summary>
+    /// <summary><see cref="BatchRevision.IsComplete"/>, as <c>true</c> or <c>false</c>.</summary>
     public const string Complete = "aa-complete";
 
     /// <summary>See <see cref="UploadVersion"/>. The values are empty if they are unknown.</summary>
@@ -35,8 +35,8 @@ internal static class Header
     /// <summary>The vendor-specific part of the W3C trace context.</summary>
     public const string TraceState = "tracestate";
 
-    // W3C lets a system drop a longer state.
-    private const int TraceStateLengthMax = 512;
+    /// <summary>W3C lets a system drop a longer state.</summary>
+    public const int TraceStateLengthMax = 512;
 
     /// <summary>True if the value of <see cref="Warm"/> or <see cref="Recomputed"/> is <c>true</c>, in any letter case.</summary>
     public static bool IsTrue(ReadOnlySpan<byte> value) => System.Text.Ascii.EqualsIgnoreCase(value, "true"u8);
@@ -51,4 +51,8 @@ internal static class Header
 
     /// <summary>Returns the origin header of an entry, or null if the entry has none.</summary>
     public static string? OriginOf(OutboxEntry entry) => entry.Headers.FirstOrDefault(header => header.Key == Origin).Value;
+
+    /// <summary>Returns the entry with another value for one of its headers.</summary>
+    public static OutboxEntry With(OutboxEntry entry, KeyValuePair<string, string> changed) =>
+        entry with { Headers = [.. entry.Headers.Select(header => header.Key == changed.Key ? changed : header)] };
 }

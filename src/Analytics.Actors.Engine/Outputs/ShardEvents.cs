@@ -182,3 +182,9 @@ internal sealed record ResultsNotAwaited(ShardId Shard, IReadOnlyList<string> To
 /// <summary>A group of related topics continues without a partition or a shard that has delivered nothing for too long.</summary>
 /// <param name="Input">The name of the partition or of the shard.</param>
 internal sealed record InputStalled(ShardId Shard, string Input) : ShardEvent(Shard);
+
+/// <summary>The outputs after a rejected one have left the outbox unsent, up to and including a sequence number. They follow with new numbers.</summary>
+internal sealed record OutputsWithdrawn(ShardId Shard, TopicPartition Destination, long RefusedSequence, long UpToSequence) : ShardEvent(Shard);
+
+/// <summary>A withdrawn output is in the outbox again, with its value unchanged.</summary>
+internal sealed record OutputRequeued(ShardId Shard, TopicPartition Destination, long FormerSequence, long Sequence) : ShardEvent(Shard);

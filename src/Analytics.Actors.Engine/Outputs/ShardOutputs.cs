@@ -19,9 +19,6 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
 {
     private const int FirstReturned = 1_000_000;
 
-    // A key of this size holds any topic name and partition.
-    private const int DeadLetterKeyBytes = 260;
-
     // The size of an element's protobuf tag and length in its envelope.
     internal const int PieceOverhead = 8;
 
@@ -33,6 +30,7 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     private readonly Dictionary<(string Kind, TopicPartition Source), string> channelNames = [];
 
     public Outbox Outbox { get; } = new();
+    public RefusedSizes RefusedSizes { get; } = new();
     public WriterClaim Claim { get; } = new();
     public ShardDeadLetters DeadLetters { get; } = new(shard, settings);
     public List<ModuleCall> Calls { get; } = [];
@@ -131,7 +129,7 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
         string topic, string key, byte[] value, string batchId, UploadVersion version, long nowMs, TraceParents traces = default,
         BatchRevision? revision = null, string? resultId = null)
     {
-        if (FindExcess(topic, key, value.Length, batchId) is { } excess)
+        if (FindExcess(topic, RecordSize.Of(value.Length, key, resultId ?? batchId, version.Module, traces.Newest is not null)) is { } excess)
         {
             var reason = new Rejection(DeadLetter.UploadTooLarge, $"The upload {excess}.");
             Reject(DeadLetter.Of(new SourcePartition(topic, 0, 0), -1, 0, "", reason, value, nowMs));
@@ -143,13 +141,22 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
         return origin;
     }
 
-    /// <summary>Returns null if an upload fits into a record of the topic. Otherwise describes its size and the limit, as the rest of a sentence.</summary>
-    public string? FindExcess(string topic, string key, int valueBytes, string batchId)
+    /// <summary>Returns null if a record may fit into the topic. Otherwise describes its size and the limit, as the rest of a sentence.</summary>
+    /// <param name="recordBytes">The <see cref="RecordSize"/>.</param>
+    public string? FindExcess(string topic, int recordBytes)
     {
         var most = settings.UploadBytesMax(topic);
-        if (valueBytes + key.Length + batchId.Length <= most) return null;
+        if (recordBytes <= most) return null;
         var limit = most == settings.RecordBytesMax || most == settings.OutputBytesMax ? "maxRecordBytes" : $"max.message.bytes of {topic}";
-        return $"is {valueBytes} bytes, which exceeds the limit of {most} bytes ({limit})";
+        return $"is {recordBytes} bytes as a record, which exceeds the limit of {most} bytes ({limit})";
+    }
+
+    /// <summary>Adds a withdrawn entry to the outbox again, with the next sequence number.</summary>
+    public void Requeue(OutboxEntry entry)
+    {
+        var origin = new Origin(settings.StoreId, shard, entry.Destination.Partition, Outbox.NextSequence(entry.Destination));
+        Outbox.Add(Header.With(entry, new(Header.Origin, origin.ToString())) with { Sequence = origin.Sequence });
+        if (settings.DetailedEvents) Raise(new OutputRequeued(shard, entry.Destination, entry.Sequence, origin.Sequence));
     }
 
     /// <summary>Writes a dead letter to the dead letter topic and to the store.</summary>
@@ -159,7 +166,7 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     public void Publish(DeadLetter deadLetter)
     {
         var key = $"{deadLetter.Source.Topic}:{deadLetter.Source.Partition}";
-        Add(settings.DeadLetterTopic, key, RecordOf(deadLetter), "", deadLetter.TimeMs, TraceParents.Of(deadLetter.TraceParent));
+        Add(settings.DeadLetterTopic, key, RecordOf(deadLetter, key), "", deadLetter.TimeMs, TraceParents.Of(deadLetter.TraceParent));
         Raise(new DeadLettered(shard, deadLetter));
     }
 
@@ -231,13 +238,12 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     }
 
     // The store holds all bytes of a handler's dead letter. Its record holds them only if the topic accepts a record of that size.
-    private byte[] RecordOf(DeadLetter deadLetter)
+    private byte[] RecordOf(DeadLetter deadLetter, string key)
     {
         var whole = deadLetter.ToJson();
         if (deadLetter.Bytes.Length <= DeadLetter.KeptBytesMax) return whole;
-        var topic = settings.DeadLetterTopic;
-        var most = Math.Min(settings.UncompressedBytesMax(topic), settings.TopicBytesMax.ContainsKey(topic) ? int.MaxValue : ShardSettings.BrokerDefaultBytes);
-        return whole.Length + DeadLetterKeyBytes <= most ? whole : (deadLetter with { Bytes = deadLetter.Bytes[..DeadLetter.KeptBytesMax] }).ToJson();
+        var fits = RecordSize.Of(whole.Length, key, "", null, deadLetter.TraceParent is not null) <= settings.CautiousBytesMax(settings.DeadLetterTopic);
+        return fits ? whole : (deadLetter with { Bytes = deadLetter.Bytes[..DeadLetter.KeptBytesMax] }).ToJson();
     }
 
     private void Pack<T>(SortedDictionary<TopicPartition, List<T>> channels, long nowMs, Func<IEnumerable<T>, IMessage> envelope) where T : IMessage

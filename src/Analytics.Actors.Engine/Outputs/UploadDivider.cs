@@ -15,10 +15,10 @@ internal sealed class UploadDivider
 
     private readonly JsonElement upload;
     private List<Item> items = [];
-    private List<JsonElement> missing;
+    private readonly List<JsonElement> missing;
 
     // The missing stations of an upload that is itself a part without a list.
-    private int unlisted;
+    private readonly int unlisted;
 
     // The fields that have an entry for some stations.
     private readonly Dictionary<string, Dictionary<string, JsonElement>> maps = [];
@@ -63,9 +63,6 @@ internal sealed class UploadDivider
         }
     }
 
-    /// <summary>Takes the missing stations from a later revision, which the parts must follow.</summary>
-    public void Follow(UploadDivider later) => (missing, unlisted) = (later.missing, later.unlisted);
-
     /// <summary>Lists the stations as failed whose results fit into no upload of this size, and returns those results.</summary>
     public List<(string Station, byte[] Result)> FailOversized(int bytesMax)
     {
@@ -85,7 +82,7 @@ internal sealed class UploadDivider
     {
         List<(byte[], int, int)> parts = [];
         var freeBytes = bytesMax - fixedBytes;
-        // The brokers may reject a part that exceeds the size. Only the last part can then be replaced without a gap in the revisions.
+        // The brokers may reject a part that exceeds the size. The last part can be replaced without queuing the later outputs again.
         items = [.. items.OrderBy(item => item.Bytes > freeBytes)];
         var listBytes = missing.Sum(SizeOf) + items.Sum(item => SizeOf(item.Station));
         for (int from = 0, end; from < items.Count; from = end)

@@ -13,9 +13,6 @@ internal sealed record ShardSettings
     /// <summary>A record of this size fits Kafka's default max.message.bytes.</summary>
     public const int BrokerDefaultBytes = 1_000_000;
 
-    // The bytes that Kafka adds to a record that is alone in its batch, including the names of our headers and an origin.
-    private const int BatchOverheadBytes = 560;
-
     public required PipelineConfiguration Pipeline { get; init; }
 
     /// <summary>The configuration version of <see cref="Pipeline"/>, or 0 if versions are not used, as in a trace or in tests.</summary>
@@ -210,13 +207,14 @@ internal sealed record ShardSettings
     /// </summary>
     public ShardId DeadLetterOwnerOf(ShardId writer) => new(writer.Value % ShardCount);
 
-    /// <summary>Returns the limit for the combined size of an upload's key, value and batch.</summary>
+    /// <summary>Returns the <see cref="Outputs.RecordSize"/> above which a record certainly does not fit into a topic.</summary>
     public int UploadBytesMax(string topic) => CompressesOutputs ? Math.Min(RecordBytesMax, OutputBytesMax) : UncompressedBytesMax(topic);
 
-    /// <summary>Returns the size up to which an upload fits even if compression saves nothing.</summary>
-    public int UncompressedBytesMax(string topic) =>
-        Math.Min(Math.Min(RecordBytesMax, OutputBytesMax),
-            TopicBytesMax.TryGetValue(topic, out var limit) ? limit - BatchOverheadBytes : int.MaxValue);
+    /// <summary>Returns the <see cref="Outputs.RecordSize"/> up to which a record fits the known limits even if compression saves nothing.</summary>
+    public int UncompressedBytesMax(string topic) => Math.Min(Math.Min(RecordBytesMax, OutputBytesMax), TopicBytesMax.GetValueOrDefault(topic, int.MaxValue));
+
+    /// <summary>Like <see cref="UncompressedBytesMax"/>, but assumes Kafka's default for a topic whose limit is unknown.</summary>
+    public int CautiousBytesMax(string topic) => Math.Min(UncompressedBytesMax(topic), TopicBytesMax.GetValueOrDefault(topic, BrokerDefaultBytes));
 
     public int PartitionsOf(string topic) =>
         PartitionCounts.TryGetValue(topic, out var count) ? count : 1;

@@ -66,7 +66,7 @@ internal sealed class Shard
 
     private long committedNumber;
     private byte[] committedState;
-    private (ShardCheckpoint Checkpoint, IReadOnlyList<TopicPartition> Held, long? TakenMs)? committing;
+    private (ShardCheckpoint Checkpoint, IReadOnlyList<HeldDestination> Held, long? TakenMs)? committing;
 
     public Shard(ShardSettings settings, RecoveredShard recovered, TurnBudget turn, long nowMs)
     {
@@ -84,7 +84,8 @@ internal sealed class Shard
         Handlers = new BatchHandlers(settings, Outputs, Calls);
         // Each object calls only objects that were created before it: arrivals call stations, stations call batches, and batches call handlers.
         Batches = new BatchRegister(settings, Outputs, Handlers, DedupOffsets, deduplicator.BatchLog, cursors.IsAhead);
-        Refusals = new RefusedOutputs(Outputs, Batches);
+        Handlers.OnRevisionLost = Batches.ResultsLost;
+        Refusals = new RefusedOutputs(Outputs, Batches, Handlers);
         backlog = new ShardBacklog(settings, Outputs, Calls, Handlers, Batches, cursors);
         observers = CreateObservers(settings, Outputs);
         Progress = new ShardProgress(settings, Id, Outputs.Clocks, cursors, observers, nowMs);

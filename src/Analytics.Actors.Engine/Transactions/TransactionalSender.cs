@@ -93,7 +93,7 @@ internal sealed class TransactionalSender(string firstWriter, long bytesMax = 8 
                 shard.Claimed = claim.Generation;
                 break;
             case ReleaseOutputs release when shards.TryGetValue((release.Shard, release.Epoch), out var shard):
-                shard.Channels[release.Destination].IsHeld = false;
+                Release(shard.Channels[release.Destination], release.RemovedUpTo);
                 break;
             default:
                 break;
@@ -184,6 +184,13 @@ internal sealed class TransactionalSender(string firstWriter, long bytesMax = 8 
         OutboxEntry? last = null;
         for (var index = 0; index < count; index++) last = channel.Entries.Dequeue();
         if (last is not null) messages.Add(new OutputsSent(channel.Shard.Id, channel.Shard.Epoch, last.Destination, last.Sequence));
+    }
+
+    private void Release(TransactionChannel channel, long removedUpTo)
+    {
+        while (channel.Entries.TryPeek(out var entry) && entry.Sequence <= removedUpTo) channel.Entries.Dequeue();
+        if (channel.Entries.Count == 0) queued.Remove(channel);
+        channel.IsHeld = false;
     }
 
     private bool IsOpen(TransactionChannel channel) =>

@@ -49,23 +49,6 @@ internal sealed class TailReader(KafkaClientOptions options, string group, Clien
         ? DescribeDenial(partition.Topic)
         : $"Cannot read the partition to find the results that it already has: {error.Reason}";
 
-    private static async Task<Dictionary<(string Topic, string Key), string>> SettingsAsync(IAdminClient admin, IEnumerable<string> topics)
-    {
-        try
-        {
-            var described = await admin.DescribeConfigsAsync(
-                topics.Distinct().Select(topic => new ConfigResource { Type = ResourceType.Topic, Name = topic }),
-                new DescribeConfigsOptions { RequestTimeout = Patience }).ConfigureAwait(false);
-            return described.SelectMany(topic => topic.Entries, (topic, entry) => ((topic.ConfigResource.Name, entry.Key), entry.Value.Value))
-                .ToDictionary();
-        }
-        catch (KafkaException)
-        {
-            // The ACL DescribeConfigs is optional.
-            return [];
-        }
-    }
-
     private static async Task ListAsync(
         IAdminClient admin, Dictionary<CorePartition, Tail> tails, Func<Tail, OffsetSpec> specOf, long lowest, Action<Tail, long> take)
     {
@@ -101,10 +84,11 @@ internal sealed class TailReader(KafkaClientOptions options, string group, Clien
     }
 
     // A search precedes every repeated send. A transaction with such a partition would time out, and hold all other outputs meanwhile.
-    private static void CheckReplicas(IAdminClient admin, Dictionary<CorePartition, Tail> tails, Dictionary<(string Topic, string Key), string> settings)
+    private static void CheckReplicas(IAdminClient admin, Dictionary<CorePartition, Tail> tails, TopicConfigurations settings)
     {
-        foreach (var ((topic, _), value) in settings.Where(setting => setting is { Key.Key: ReplicasMin, Value: not (null or "1") }))
+        foreach (var topic in tails.Keys.Select(partition => partition.Topic).Distinct())
         {
+            if (settings.Find(topic, ReplicasMin) is not { } value || value == "1") continue;
             foreach (var partition in PartitionsOf(admin, topic))
             {
                 var needed = Math.Min(int.Parse(value, CultureInfo.InvariantCulture), partition.Replicas.Length);
@@ -130,8 +114,9 @@ internal sealed class TailReader(KafkaClientOptions options, string group, Clien
     private async Task FindRangesAsync(Dictionary<CorePartition, Tail> tails)
     {
         using var admin = ClientConversions.NewAdmin(options, logger);
-        var settings = await SettingsAsync(admin, tails.Keys.Select(partition => partition.Topic)).ConfigureAwait(false);
-        var exact = settings.Where(setting => setting is { Key.Key: TimestampType, Value: "CreateTime" }).Select(setting => setting.Key.Topic).ToHashSet();
+        var topics = tails.Keys.Select(partition => partition.Topic).ToList();
+        var settings = await TopicConfigurations.ReadAsync(admin, topics, Patience).ConfigureAwait(false);
+        var exact = topics.Where(topic => settings.Find(topic, TimestampType) == "CreateTime").ToHashSet();
         CheckReplicas(admin, tails, settings);
         await ListAsync(admin, tails, _ => OffsetSpec.Latest(), 0, (tail, offset) => tail.End = offset).ConfigureAwait(false);
         // The offset is -1 if all records are older.

@@ -38,7 +38,7 @@ internal sealed class NodeContext
         var kafkaLogger = dependencies.Logging.CreateLogger("Analytics.Actors.Kafka");
         KafkaLog = kafkaLogger.ForwardKafkaEntry;
         Kafka = dependencies.Kafka with { Cluster = Cluster, Connections = new ConnectionWatch(dependencies.MembershipTime, dependencies.Kafka.ExpectedDelay) };
-        OutputTopics = new OutputTopics(options.Group, Kafka, KafkaLog);
+        OutputTopics = new OutputTopics(options.Group, Kafka, KafkaLog, Observer.Warn);
         MissingTopics = new MissingTopics(Observer, Logger, dependencies.Time);
     }
 

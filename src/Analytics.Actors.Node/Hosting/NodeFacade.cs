@@ -87,6 +87,7 @@ internal sealed class NodeFacade(NodeHost host) : IShardAccess, IModuleAccess, I
             MissingSources = running?.Sources?.Opener.Missing ?? [],
             MissingTopics = context.MissingTopics.All,
             TopicsWithFewReplicas = connections is null ? [] : context.OutputTopics.WithFewReplicas(Pipeline, connections.Lookup.Replicas),
+            CompactionWarnings = context.OutputTopics.CompactionWarnings,
             OutputFailure = running?.Outputs.Failure,
             BlockedOutputs = running?.Outputs.Waiting ?? new Dictionary<TopicPartition, string>(),
             ModulesWithoutCode = Options.Roles.Shard ? Modules.WithoutCode(Pipeline) : [],

@@ -157,6 +157,9 @@ internal sealed record NodeConditions
     /// <summary>The output topics whose replication factor is lower than that of a source topic.</summary>
     public required IReadOnlyList<string> TopicsWithFewReplicas { get; init; }
 
+    /// <inheritdoc cref="Producing.OutputTopics.CompactionWarnings"/>
+    public IReadOnlyList<string> CompactionWarnings { get; init; } = [];
+
     /// <summary>The partitions that do not accept outputs, with the reasons.</summary>
     public required IReadOnlyDictionary<TopicPartition, string> BlockedOutputs { get; init; }
 

@@ -40,8 +40,8 @@ internal sealed class RecomputeHandler(ModuleConfiguration handler, LocalModules
         }
     }
 
-    /// <summary>Returns the payload for an upload, or null if there is none. A failed call is retried as on a node.</summary>
-    public async Task<byte[]?> CallAsync(string batchId, byte[] upload, TimeProvider time, CancellationToken cancellation)
+    /// <summary>Returns the final outcome for an upload. A failed call is retried as on a node.</summary>
+    public async Task<CallOutcome> CallAsync(string batchId, byte[] upload, TimeProvider time, CancellationToken cancellation)
     {
         var state = new HandlerCallState
         {
@@ -56,10 +56,9 @@ internal sealed class RecomputeHandler(ModuleConfiguration handler, LocalModules
             outcome = OfflineModules.Run(modules.ByName, call, cancellation);
         }
 
-        if (outcome.Kind == CallOutcomeKind.Result) return outcome.Json.ToArray();
-        if (outcome.IsSuccess) WithoutPayload++;
-        else Failed = (Failed.Count + 1, outcome.Reason);
-        return null;
+        if (!outcome.IsSuccess) Failed = (Failed.Count + 1, outcome.Reason);
+        if (outcome.Kind == CallOutcomeKind.Nothing) WithoutPayload++;
+        return outcome;
     }
 
     public ValueTask DisposeAsync() => modules.DisposeAsync();

@@ -21,7 +21,7 @@ internal sealed record RecomputeRequest(
     /// <summary>True if local code with another version is an error.</summary>
     public bool NeedsDeployedCode { get; init; }
 
-    /// <summary>The size above which an upload is divided.</summary>
+    /// <summary>The <see cref="RecordSize"/> above which an upload is divided.</summary>
     public int UploadBytesMax { get; init; } = int.MaxValue;
 }
 
@@ -96,15 +96,16 @@ internal sealed class RecomputeObserver(RecomputeRequest request, PastCalls call
         var lacksStations = request.Station is not null && (upload.Revision > 1 || upload.Outcomes().Skip(1).Any());
         var isComplete = uploaded.Revision is { IsComplete: true } && !lacksStations;
         var spooledId = renamed ?? upload.BatchHeader ?? TimeId(upload.Key, nowMs);
-        var parts = Divide(spooledId, json, upload.Revision);
+        var parts = Divide(spooledId, json, upload);
         foreach (var part in parts) uploads.Add(new SpooledUpload(spooledId, part, isComplete && part == parts[^1]));
         Results += request.Station is null ? upload.ResultCount : Math.Min(1, upload.ResultCount);
     }
 
-    private List<byte[]> Divide(string id, byte[] json, int revision)
+    private List<byte[]> Divide(string id, byte[] json, RecomputedUpload upload)
     {
-        var (added, bytesMax) = (addedRevisions.GetValueOrDefault(id), request.UploadBytesMax - BatchUpload.KeyBytesOf(id));
-        if ((added == 0 && json.Length <= bytesMax) || UploadDivider.Read(json)?.Divide(bytesMax, revision + added) is not [_, ..] parts) return [json];
+        var added = addedRevisions.GetValueOrDefault(id);
+        var bytesMax = request.UploadBytesMax - RecordSize.Of(0, id, id, upload.Version);
+        if ((added == 0 && json.Length <= bytesMax) || UploadDivider.Read(json)?.Divide(bytesMax, upload.Revision + added) is not [_, ..] parts) return [json];
         addedRevisions[id] = added + parts.Count - 1;
         return parts.ConvertAll(part => part.Value);
     }

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Routing;
@@ -12,33 +13,33 @@ using Analytics.Actors.Tool.Topics;
 
 namespace Analytics.Actors.Tool.Recompute;
 
-/// <summary>Produces recomputed uploads to a module's output topic, in order and with a bounded number in flight.</summary>
+/// <summary>Produces recomputed uploads to a module's output topic, in order.</summary>
 internal sealed class RecomputePublisher(KafkaTarget target, RecomputeRequest request, TextWriter error, RecomputeHandler? handler = null)
 {
-    private const int InFlightMax = 2_000, InFlightBytesMax = 16 * 1024 * 1024, BatchBytesMax = 1_000_000;
-
-    // Covers the headers that only recomputed uploads have.
-    private const int HeaderBytes = 64, MarkBytes = 72, RevisionBytes = 10;
+    // A published upload has a longer revision number than the computed one.
+    private const int RevisionBytes = 10;
 
     // An upload is written after its record has arrived, but the clocks of producers and nodes differ.
     private const long ClockMarginMs = 24 * 3_600_000;
-    private static readonly TimeSpan AcknowledgeLimit = TimeSpan.FromSeconds(60);
 
     // Each run is a writer of its own in aa-origin. Consumers that track sequence numbers per writer therefore skip neither its uploads nor
     // a node's.
     private readonly string writer = RandomNumberGenerator.GetHexString(12, lowercase: true);
-    private int partitions, topicBytesMax = int.MaxValue, uploadBytesMax;
+    private int partitions;
+    private ShardSettings? limits;
+    private RecomputeSender? sender;
 
     /// <summary>The number of uploads that the brokers have acknowledged.</summary>
-    public int Published { get; private set; }
+    public int Published => sender?.Published ?? 0;
 
     /// <summary>The number of uploads that exceed the size limit.</summary>
     public int TooLarge { get; private set; }
 
     public RecomputeHandler? Handler => handler;
 
-    /// <summary>The size limit of the uploads to publish, which get a longer revision number. A handler receives whole batches.</summary>
-    public int SpooledBytesMax => handler is null ? uploadBytesMax - RevisionBytes : int.MaxValue;
+    /// <summary>The record size above which an upload is divided. A handler receives whole batches.</summary>
+    /// <remarks>An upload cannot be divided after a rejection, so this is a size that fits without compression.</remarks>
+    public int SpooledBytesMax => handler is null ? limits!.CautiousBytesMax(Topic) - RevisionBytes : int.MaxValue;
 
     private string Topic => request.Module.OutputTopic;
 
@@ -48,17 +49,12 @@ internal sealed class RecomputePublisher(KafkaTarget target, RecomputeRequest re
         using var admin = new TopicAdmin(target.Kafka);
         partitions = await admin.GetPartitionCountAsync(Topic).WaitAsync(cancellation).ConfigureAwait(false)
             ?? throw target.NoTopic(Topic, [], " A node creates it when the module is enabled.");
-        // The topic's limit applies after compression, to a size that only the producer knows.
-        var limits = target.Kafka.IsCompressing
-            ? new Dictionary<string, int>() : await admin.GetSizeLimitsAsync([Topic]).WaitAsync(cancellation).ConfigureAwait(false);
-        topicBytesMax = limits.GetValueOrDefault(Topic, int.MaxValue);
-        var settings = new ShardSettings
+        var configurations = await admin.GetConfigurationsAsync([Topic]).WaitAsync(cancellation).ConfigureAwait(false);
+        limits = new ShardSettings
         {
             Pipeline = request.Pipeline, Group = target.Group, ShardCount = 1, StoreId = writer,
-            RecordBytesMax = target.Kafka.MaxRecordBytes,
-            TopicBytesMax = limits,
+            RecordBytesMax = target.Kafka.MaxRecordBytes, TopicBytesMax = configurations.SizeLimits,
         };
-        uploadBytesMax = settings.UploadBytesMax(Topic) - HeaderBytes - (handler is null ? 0 : MarkBytes);
     }
 
     /// <summary>Reads the output topic from the start of the range, and compares it with the uploads.</summary>
@@ -96,88 +92,78 @@ internal sealed class RecomputePublisher(KafkaTarget target, RecomputeRequest re
     public async Task PublishAsync(
         RecomputeSpool<SpooledUpload> uploads, RecomputePlan plan, TimeProvider time, CancellationToken cancellation)
     {
-        using var producer = PartitionProducer.WithoutGaps(target.Kafka, Math.Min(BatchBytesMax, topicBytesMax));
-        await producer.PrepareAsync([Topic], AcknowledgeLimit).WaitAsync(cancellation).ConfigureAwait(false);
+        using var records = sender = new RecomputeSender(target.Kafka, Topic, limits!, time);
+        await records.PrepareAsync(cancellation).ConfigureAwait(false);
         var progress = ProgressLine.ForStderr(error);
         var total = plan.Count;
         var sequences = new long[partitions];
         var describe = () => string.Create(CultureInfo.InvariantCulture, $"Published {Published:N0} of {total:N0} uploads");
-        var inFlight = new Queue<(Task<SendOutcome> Sent, int Bytes)>();
-        var inFlightBytes = 0L;
+        // The batches of which an upload is lacking. Their later uploads are not complete.
+        var incomplete = new HashSet<string>(StringComparer.Ordinal);
         try
         {
             foreach (var (index, spooled) in uploads.Read().Index())
             {
                 cancellation.ThrowIfCancellationRequested();
                 if (!plan.IsSelected(index)) continue;
-                var upload = RecomputedUpload.Read(spooled.Json)!;
-                var revision = plan.RevisionOf(upload.Revision);
-                var value = upload.Write(new UploadChanges(Revision: revision));
-                if (handler is not null) value = await handler.CallAsync(upload.Key, value, time, cancellation).ConfigureAwait(false);
-                if (value is null) continue;
-                var key = Encoding.UTF8.GetBytes(upload.Key);
-                if (value.Length + key.Length + Encoding.UTF8.GetByteCount(spooled.Id) > uploadBytesMax)
-                {
-                    if (TooLarge++ == 0) ReportTooLarge(upload, value.Length);
-                    continue;
-                }
-
-                var partition = Murmur2.Partition(key, partitions);
-                var origin = new Origin(writer, new ShardId(0), partition, ++sequences[partition]);
-                var version = UploadVersion.Read(spooled.Json);
-                RecordHeader[] headers =
-                [
-                    new(Header.Origin, Encoding.UTF8.GetBytes(origin.ToString())), new(Header.Recomputed, "true"u8.ToArray()),
-                    new(upload.BatchHeader is null ? Header.ResultId : Header.Batch, Encoding.UTF8.GetBytes(spooled.Id)),
-                    ToHeader(version.ModuleHeader), ToHeader(version.PipelineHeader),
-                ];
-                if (upload.BatchId is not null)
-                {
-                    var place = new BatchRevision(revision, spooled.IsComplete);
-                    headers = [.. headers, ToHeader(place.RevisionHeader), ToHeader(place.CompleteHeader)];
-                }
-
-                if (handler is not null) headers = [.. headers, new(PayloadMark.Header, Encoding.UTF8.GetBytes($"{PayloadMark.Of(upload, revision)}"))];
-                var sent = new TaskCompletionSource<SendOutcome>(TaskCreationOptions.RunContinuationsAsynchronously);
-                // With the time of the original upload, retention would remove the record early, or the broker would refuse it.
-                producer.Send(
-                    new TopicPartition(Topic, partition), key, value, headers, time.GetUtcNow().ToUnixTimeMilliseconds(), sent.SetResult);
-                inFlight.Enqueue((sent.Task, value.Length));
-                inFlightBytes += value.Length;
-                while (inFlight.Count > InFlightMax || inFlightBytes > InFlightBytesMax) await AwaitOldestAsync().ConfigureAwait(false);
+                var isDone = await PublishAsync(spooled with { IsComplete = spooled.IsComplete && !incomplete.Contains(spooled.Id) }).ConfigureAwait(false);
+                if (!isDone) incomplete.Add(spooled.Id);
+                progress.Report(describe);
             }
 
-            while (inFlight.Count > 0) await AwaitOldestAsync().ConfigureAwait(false);
+            await records.FlushAsync(cancellation).ConfigureAwait(false);
         }
         finally
         {
             progress.Clear();
         }
 
-        static RecordHeader ToHeader(KeyValuePair<string, string> header) => new(header.Key, Encoding.UTF8.GetBytes(header.Value));
-
-        async Task AwaitOldestAsync()
+        // Returns false if the handler has failed, or if the upload is too large.
+        async Task<bool> PublishAsync(SpooledUpload spooled)
         {
-            var (sent, bytes) = inFlight.Dequeue();
-            SendOutcome outcome;
-            try
+            var upload = RecomputedUpload.Read(spooled.Json)!;
+            var revision = plan.RevisionOf(upload.Revision);
+            var value = upload.Write(new UploadChanges(Revision: revision));
+            if (handler is not null)
             {
-                outcome = await sent.WaitAsync(AcknowledgeLimit, cancellation).ConfigureAwait(false);
-            }
-            catch (TimeoutException)
-            {
-                throw new BrokerUnavailableException(
-                    $"Cannot write to {Topic}: no acknowledgement within {AcknowledgeLimit.TotalSeconds:0} s.");
+                var outcome = await handler.CallAsync(upload.Key, value, time, cancellation).ConfigureAwait(false);
+                if (outcome.Kind != CallOutcomeKind.Result) return outcome.IsSuccess;
+                value = outcome.Json.ToArray();
             }
 
-            if (outcome.Result != SendResult.Sent) throw new BrokerUnavailableException($"Cannot write to {Topic}: {outcome.Error}");
-            Published++;
-            inFlightBytes -= bytes;
-            progress.Report(describe);
+            var key = Encoding.UTF8.GetBytes(upload.Key);
+            var partition = Murmur2.Partition(key, partitions);
+            sequences[partition]++;
+            var mark = handler is null ? null : $"{PayloadMark.Of(upload, revision)}";
+            var headers = HeadersOf(spooled, upload, new Origin(writer, new ShardId(0), partition, sequences[partition]), revision, mark);
+            var markBytes = mark is null ? 0 : RecordSize.OfHeader(PayloadMark.Header, mark.Length);
+            var bytes = RecordSize.Of(value.Length, upload.Key, spooled.Id, upload.Version) + markBytes;
+            var isAccepted = await records.SendAsync(new RecomputedRecord(partition, key, value, headers, bytes), cancellation).ConfigureAwait(false);
+            if (!isAccepted) ReportTooLarge(upload, bytes);
+            return isAccepted;
         }
     }
 
-    private void ReportTooLarge(RecomputedUpload upload, int bytes) => error.WriteLine(
-        $"The upload for {Tables.Visible(upload.Key)} is {bytes} bytes, which exceeds the limit of {uploadBytesMax} bytes. "
-        + $"Raise max.message.bytes of {Topic}, up to maxRecordBytes.");
+    private static RecordHeader[] HeadersOf(SpooledUpload spooled, RecomputedUpload upload, Origin origin, int revision, string? mark)
+    {
+        var version = UploadVersion.Read(spooled.Json);
+        var place = new BatchRevision(revision, spooled.IsComplete);
+        List<KeyValuePair<string, string>> headers =
+        [
+            new(Header.Origin, origin.ToString()), new(Header.Recomputed, "true"), new(upload.BatchHeader is null ? Header.ResultId : Header.Batch, spooled.Id),
+            version.ModuleHeader, version.PipelineHeader,
+        ];
+        if (upload.BatchId is not null) headers.AddRange(place.RevisionHeader, place.CompleteHeader);
+        if (mark is not null) headers.Add(new(PayloadMark.Header, mark));
+        return [.. headers.Select(header => new RecordHeader(header.Key, Encoding.UTF8.GetBytes(header.Value)))];
+    }
+
+    private void ReportTooLarge(RecomputedUpload upload, int bytes)
+    {
+        TooLarge++;
+        if (TooLarge > 1) return;
+        error.WriteLine(
+            $"The upload for {Tables.Visible(upload.Key)} is {bytes} bytes as a record, which exceeds the limit of {Topic}. "
+            + "Raise the topic's max.message.bytes, up to maxRecordBytes.");
+    }
 }

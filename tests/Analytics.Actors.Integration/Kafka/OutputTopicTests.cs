@@ -61,6 +61,38 @@ public sealed class OutputTopicTests(SharedKafka kafka, ITestOutputHelper output
         (await node.EndAsync(Signal.Terminate)).ShouldBe(0, cluster.State());
     }
 
+    [RealKafkaFact]
+    public async Task A_compacted_output_topic_causes_a_warning()
+    {
+        using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
+        await using var cluster = await Cluster.StartOnAsync(kafka.Server, readsFeed: false);
+        await admin.ConfigureAsync(Cluster.Guidance, "cleanup.policy", "compact");
+        var node = cluster.StartNode("node-1");
+
+        await Wait.UntilAsync(
+            async () => await node.GetAsync("health") is { } health
+                && $"{health.GetProperty("notes")}".Contains($"Topic {Cluster.Guidance} is compacted", StringComparison.Ordinal),
+            Limit, () => $"health names the compacted topic; {cluster.State()}");
+
+        $"{await node.GetAsync("health")}".ShouldNotContain($"Topic {Cluster.Evaluation} is compacted");
+        await node.StopAsync();
+    }
+
+    // An error for one topic, here that it does not exist, fails the whole request of the client library. A missing ACL does the same.
+    [RealKafkaFact]
+    public async Task A_topic_that_cannot_be_described_hides_no_other_limit()
+    {
+        var topic = $"limited-{Guid.NewGuid():n}";
+        using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
+        await admin.CreateAsync(topic, 1, ("max.message.bytes", "100000"));
+        using var topics = new TopicAdmin(new KafkaClientOptions { BootstrapServers = kafka.Server.Bootstrap });
+
+        var configurations = await topics.GetConfigurationsAsync([topic, $"absent-{topic}"]);
+
+        configurations.SizeLimits.ShouldBe(new Dictionary<string, int> { [topic] = 100_000 });
+        await admin.DeleteAsync(topic);
+    }
+
     private static Task WaitForProblemAsync(Cluster cluster, Cluster.ClusterNode node, string what, string whatToDo, TimeSpan limit) => Wait.UntilAsync(
         async () => await node.GetAsync("health") is { } health && health.GetProperty("problems").EnumerateArray()
             .Any(problem => problem.GetString()!.Contains(what, StringComparison.Ordinal) && problem.GetString()!.Contains(whatToDo, StringComparison.Ordinal)),

@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using System.Text;
 using Analytics.Actors.Charging;
 using Analytics.Actors.Core.Pipeline;
@@ -56,26 +57,36 @@ public sealed class RecomputeOnKafkaTests(SharedKafka kafka)
         }
     }
 
-    [RealKafkaFact]
-    public async Task An_upload_above_the_limit_of_the_topic_is_reported_and_the_others_are_published()
+    [RealKafkaTheory]
+    [InlineData("none")]
+    [InlineData("gzip")]
+    public async Task An_upload_above_the_limit_of_the_topic_is_reported_and_the_others_are_published(string compression)
     {
         using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
         await admin.CreateAsync(Output, 3, ("max.message.bytes", "4000"));
         using var uploads = SpooledUpload.NewSpool();
         for (var number = 0; number < 3_000; number++)
         {
-            var text = new string('x', number == 5 ? 5_000 : 100);
-            uploads.Add(new SpooledUpload($"b{number}", Encoding.UTF8.GetBytes(
-                $$"""{"batch_id":"b{{number}}","module":"m","stations":[{"text":"{{text}}","station_id":"S1"}],"revision":1}""")));
+            var text = number == 5 ? RandomNumberGenerator.GetHexString(20_000) : new string('x', 100);
+            // The upload after the large one is the second part of the same batch.
+            var (batch, revision) = number == 6 ? ("b5", 2) : ($"b{number}", 1);
+            var json = $$"""{"batch_id":"{{batch}}","module":"m","stations":[{"text":"{{text}}","station_id":"S{{revision}}"}],"revision":{{revision}}}""";
+            uploads.Add(new SpooledUpload(batch, Encoding.UTF8.GetBytes(json), IsComplete: number != 5));
         }
 
         using var error = new StringWriter();
-        var publisher = new RecomputePublisher(Target, new RecomputeRequest(Pipeline, 0, "m", nowMs - HourMs, nowMs, null), error);
+        var target = Target with { Kafka = Target.Kafka with { Producer = new Dictionary<string, string> { ["compression.type"] = compression } } };
+        var publisher = new RecomputePublisher(target, new RecomputeRequest(Pipeline, 0, "m", nowMs - HourMs, nowMs, null), error);
         await publisher.PrepareAsync(default);
+        publisher.SpooledBytesMax.ShouldBeInRange(3_900, 4_000);
         await publisher.PublishAsync(uploads, await publisher.PlanAsync(uploads, default), TimeProvider.System, default);
 
         (publisher.Published, publisher.TooLarge).ShouldBe((2_999, 1));
         error.ToString().ShouldContain("The upload for b5 is");
         (await publisher.PlanAsync(uploads, default)).Count.ShouldBe(1);
+        using var log = new KafkaLog(Target);
+        using var reader = KafkaLog.Reader(Target, await log.RangesAsync([Output], default), default);
+        reader.TakeAll().Where(record => record.Header("aa-complete") == "false").Select(record => record.Header("aa-batch")).ShouldBe(["b5"]);
+        await admin.DeleteAsync(Output);
     }
 }

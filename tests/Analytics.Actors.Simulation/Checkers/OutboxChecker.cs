@@ -23,7 +23,9 @@ internal sealed class OutboxChecker(Cluster cluster)
         var deadLetters = checkpoint.OutboxAdded.Count(added => added.Destination.Topic == settings.DeadLetterTopic);
         var uploads = checkpoint.OutboxAdded.Count(added => added.Destination.Topic != settings.DeadLetterTopic && !MessageChannel.Is(added.Destination));
         CompareCount(entry, "dead letters", entry.Events.OfType<DeadLettered>().Count(), deadLetters, report);
-        CompareCount(entry, "uploads", entry.Events.OfType<Uploaded>().Count(), uploads, report);
+        var withdrawals = entry.Events.OfType<OutputsWithdrawn>().ToList();
+        var neverCommitted = withdrawals.Sum(withdrawal => Withdraw(entry, withdrawal));
+        CompareCount(entry, "uploads", entry.Events.Count(happened => happened is Uploaded or OutputRequeued) - neverCommitted, uploads, report);
         messages.Committed(checkpoint, report);
         foreach (var added in checkpoint.OutboxAdded.Where(added => !MessageChannel.Is(added.Destination)))
         {
@@ -50,6 +52,7 @@ internal sealed class OutboxChecker(Cluster cluster)
         {
             var run = runs.GetValueOrDefault((removed.Destination.Topic, settings.StoreId, checkpoint.Shard.Value, removed.Destination.Partition));
             if (run?.CommittedUpTo is not { } upTo) continue;
+            SkipReplaced(run, removed, checkpoint.Shard, withdrawals);
             if (run.LandedUpTo >= Math.Min(upTo, removed.UpToSequence)) continue;
             report(new Finding(
                 $"shard {checkpoint.Shard} removed what it sends to {removed.Destination} up to {removed.UpToSequence}; up to {run.LandedUpTo} have landed",
@@ -109,6 +112,33 @@ internal sealed class OutboxChecker(Cluster cluster)
         var run = RunOf(output.Destination, origin);
         if (cluster.Network.HasRefused(output) && deadLetter.Bytes.Span.SequenceEqual(output.Value) && run.LandedUpTo == origin.Sequence - 1)
             run.LandedUpTo = origin.Sequence;
+    }
+
+    // A withdrawn entry must never land. Returns the number of those that no checkpoint has held.
+    private int Withdraw(Committed entry, OutputsWithdrawn withdrawal)
+    {
+        var destination = withdrawal.Destination;
+        foreach (var key in committed.Where(IsWithdrawn).Select(pair => pair.Key).ToList()) committed.Remove(key);
+        var run = RunOf(destination, new Origin(entry.StoreId, entry.Shard, destination.Partition, 0));
+        var storedUpTo = cluster.Store.Timeline.OfType<Committed>().Where(other => other.Shard == entry.Shard && other != entry)
+            .SelectMany(other => other.Checkpoint.OutboxAdded).Last(added => added.Destination == destination).Sequence;
+        if (run.CommittedUpTo is not null) run.CommittedUpTo = withdrawal.UpToSequence;
+        return (int)(withdrawal.UpToSequence - storedUpTo);
+
+        bool IsWithdrawn(KeyValuePair<(string Topic, string Origin), OutboxEntry> pair) =>
+            pair.Value.Destination == destination && pair.Value.Sequence > withdrawal.RefusedSequence
+            && Origin.TryParse(pair.Key.Origin, out var origin) && origin.Shard == entry.Shard && origin.Store == entry.StoreId;
+    }
+
+    // Parts or a dead letter replace an entry that was too large, which the workload checks. Copies replace the withdrawn entries behind it.
+    private void SkipReplaced(Run run, OutboxAcknowledgement removed, ShardId shard, List<OutputsWithdrawn> withdrawals)
+    {
+        var destination = removed.Destination;
+        var next = new Origin(cluster.Settings.StoreId, shard, destination.Partition, run.LandedUpTo!.Value + 1);
+        var output = next.Sequence <= removed.UpToSequence ? committed.GetValueOrDefault((destination.Topic, next.ToString())) : null;
+        if (output is not null && cluster.Network.IsTooLarge(output) && cluster.Network.HasRefused(output)) run.LandedUpTo = next.Sequence;
+        if (withdrawals.Find(one => one.Destination == destination) is { } withdrawal && run.LandedUpTo == withdrawal.RefusedSequence)
+            run.LandedUpTo = withdrawal.UpToSequence;
     }
 
     private static void CompareCount(Committed entry, string what, int reported, int added, Action<Finding> report)

@@ -159,7 +159,7 @@ internal sealed class OutcomeChecker(Cluster cluster, Workload workload, IReadOn
 
     private void CollectUploads(Action<Finding> report)
     {
-        foreach (var entry in cluster.Store.Timeline.OfType<Committed>().SelectMany(entry => entry.Checkpoint.OutboxAdded))
+        foreach (var entry in cluster.Store.Timeline.OfType<Committed>().SelectMany(entry => entry.NewOutputs))
         {
             if (entry.Destination.Topic is not (Workload.FirstOutput or Workload.SecondOutput or Workload.ThirdOutput or Workload.EchoOutput)) continue;
             var root = JsonDocument.Parse(entry.Value).RootElement;

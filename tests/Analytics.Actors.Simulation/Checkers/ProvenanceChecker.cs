@@ -28,7 +28,7 @@ internal sealed class ProvenanceChecker(Cluster cluster)
                 .SelectMany(entry => BatchEnvelope.Parser.ParseFrom(entry.Value).SingleOutcomes());
             foreach (var outcome in committed.Events.OfType<LocalOutcomeReported>().Select(local => local.Message).Concat(forwarded))
                 ranIn[(outcome.Module, outcome.BatchId, outcome.Station)] = version;
-            foreach (var entry in committed.Checkpoint.OutboxAdded.Where(sent => sent.Destination.Topic.StartsWith("MODULE-OUTPUT-", StringComparison.Ordinal)))
+            foreach (var entry in committed.NewOutputs.Where(sent => sent.Destination.Topic.StartsWith("MODULE-OUTPUT-", StringComparison.Ordinal)))
             {
                 var upload = JsonElement.Parse(entry.Value);
                 var subject = (upload.TryGetProperty("batch_id", out var id) ? id : upload.GetProperty("station_id")).GetString()!;

@@ -38,7 +38,7 @@ internal sealed class StateChecker(Cluster cluster)
                 return;
             }
 
-            foreach (var entry in committed.Checkpoint.OutboxAdded.Where(sent => sent.Value.AsSpan().IndexOf(Encoding.UTF8.GetBytes(Workload.StateMark)) >= 0))
+            foreach (var entry in committed.NewOutputs.Where(sent => sent.Value.AsSpan().IndexOf(Encoding.UTF8.GetBytes(Workload.StateMark)) >= 0))
                 Wrong($"shard {committed.Shard}", $"a record for {entry.Destination} contains a private state");
         }
     }

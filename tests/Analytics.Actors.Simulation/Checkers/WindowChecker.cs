@@ -60,7 +60,7 @@ internal sealed class WindowChecker(Cluster cluster, IReadOnlyList<ShardModel> f
     {
         var uploads = new Dictionary<(string, string), List<string>>();
         var revisions = new Dictionary<string, int>();
-        foreach (var entry in cluster.Store.Timeline.OfType<Committed>().SelectMany(entry => entry.Checkpoint.OutboxAdded)
+        foreach (var entry in cluster.Store.Timeline.OfType<Committed>().SelectMany(entry => entry.NewOutputs)
             .Where(entry => entry.Destination.Topic == Workload.SpanOutput))
         {
             using var upload = JsonDocument.Parse(entry.Value);

@@ -84,11 +84,17 @@ internal sealed class Network(Cluster cluster, int nodes)
     /// <summary>Returns true if the topic rejects this output, whether it is sent alone or in a batch.</summary>
     public bool IsRefused(OutboxEntry output)
     {
-        var isRefused = output.Destination.Topic is Workload.FirstOutput or Workload.SecondOutput or Workload.ThirdOutput
-            && Murmur2.Hash(output.Value) % 1_000 < cluster.Faults.OutputsRefused * 1_000;
+        var mayBeInvalid = output.Destination.Topic is Workload.FirstOutput or Workload.SecondOutput or Workload.ThirdOutput
+            or UploadWorkload.RecordOutput or UploadWorkload.WindowOutput or UploadWorkload.HandlerOutput;
+        var isRefused = IsTooLarge(output) || (mayBeInvalid && Murmur2.Hash(output.Value) % 1_000 < cluster.Faults.OutputsRefused * 1_000);
         if (isRefused) refused.Add((output.Destination, output.Sequence, Murmur2.Hash(output.Value)));
         return isRefused;
     }
+
+    /// <summary>The size of the largest value that the modules' output topics accept.</summary>
+    public int ValueBytesMax { get; set; } = int.MaxValue;
+
+    public bool IsTooLarge(OutboxEntry output) => output.Value.Length > ValueBytesMax && output.Destination.Topic != cluster.Settings.DeadLetterTopic;
 
     /// <summary>Returns true if the topic has rejected this output at least once.</summary>
     public bool HasRefused(OutboxEntry output) => refused.Contains((output.Destination, output.Sequence, Murmur2.Hash(output.Value)));

@@ -229,7 +229,7 @@ internal sealed class SimulatedProcess
                 else Send(sends => sender.Enqueue(send.Shard, send.Epoch, send.Entries, World.NowMs, sends));
                 break;
             case ReleaseOutputs release:
-                Send(sends => sender.Released(release.Shard, release.Epoch, release.Destination, World.NowMs, sends));
+                Send(sends => sender.Released(release.Shard, release.Epoch, release.Destination, release.RemovedUpTo, World.NowMs, sends));
                 break;
             case ReleaseShard release:
                 cluster.Released(this, release.Shard);
@@ -297,8 +297,9 @@ internal sealed class SimulatedProcess
             World.After(World.Between(0, 15), () => Handle(new OutputsSent(send.Shard, send.Epoch, entry.Destination, entry.Sequence)));
         if (verdict == SendVerdict.Undeliverable)
         {
-            World.After(World.Between(0, 15), () => Handle(new OutputRefused(send.Shard, send.Epoch, entry.Destination, entry.Sequence, "simulated")));
-            if (cluster.Bug.SendsAfterRefused) sender.Released(send.Shard, send.Epoch, entry.Destination, World.NowMs, sends);
+            var refused = new OutputRefused(send.Shard, send.Epoch, entry.Destination, entry.Sequence, "simulated", cluster.Network.IsTooLarge(entry));
+            World.After(World.Between(0, 15), () => Handle(refused));
+            if (cluster.Bug.SendsAfterRefused) sender.Released(send.Shard, send.Epoch, entry.Destination, entry.Sequence, World.NowMs, sends);
         }
 
         if (send.Mode == SendMode.Pipelined && end != SendStatus.Acknowledged) Renew(send.Producer);

@@ -3,6 +3,7 @@ using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Engine.Brokers;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Shards;
 
 namespace Analytics.Actors.Simulation;
@@ -17,7 +18,11 @@ internal sealed record TakenOver(long TimeMs, string Process, ShardId Shard, Epo
 /// <param name="Events">The events that the shard reported since its previous checkpoint, which this checkpoint made durable.</param>
 /// <param name="StoreId">The store ID at the time of the commit.</param>
 internal sealed record Committed(long TimeMs, string Process, ShardCheckpoint Checkpoint, IReadOnlyList<ShardEvent> Events, string StoreId)
-    : StoreEntry(TimeMs, Process, Checkpoint.Shard, Checkpoint.Epoch);
+    : StoreEntry(TimeMs, Process, Checkpoint.Shard, Checkpoint.Epoch)
+{
+    /// <summary>The added outbox entries, without those that an earlier checkpoint has held under another sequence number.</summary>
+    public IReadOnlyList<OutboxEntry> NewOutputs { get; init; } = Checkpoint.OutboxAdded;
+}
 
 /// <summary>A change of the number of shards.</summary>
 internal sealed record Resharded(long TimeMs, int Shards) : StoreEntry(TimeMs, "", new ShardId(-1), default);
@@ -188,6 +193,7 @@ internal sealed class SimulatedStore
             if (outcomes[index] != CheckpointOutcome.Committed) continue;
             fences[checkpoint.Shard] = (checkpoint.Epoch, checkpoint.Number);
             var entry = new Committed(cluster.World.NowMs, process.Name, checkpoints[index], process.EventsOf(checkpoints[index]), cluster.Settings.StoreId);
+            entry = entry with { NewOutputs = WithoutRequeued(entry) };
             timeline.Add(entry);
             cluster.Checkers.Committed(entry);
         }
@@ -264,4 +270,14 @@ internal sealed class SimulatedStore
         Now(store.FindDeadLettersAsync([.. Now(store.ListDeadLettersAsync(DeadLetterFilter.All, null, int.MaxValue, default)).Select(one => one.Id)], true, default));
 
     private static T Now<T>(ValueTask<T> task) => task.AsTask().GetAwaiter().GetResult();
+
+    private IReadOnlyList<OutboxEntry> WithoutRequeued(Committed entry)
+    {
+        var requeued = entry.Events.OfType<OutputRequeued>().ToList();
+        if (requeued.Count == 0) return entry.Checkpoint.OutboxAdded;
+        var earlier = timeline.OfType<Committed>().Where(other => other.Shard == entry.Shard).SelectMany(other => other.Checkpoint.OutboxAdded)
+            .Select(added => (added.Destination, added.Sequence)).ToHashSet();
+        var copies = requeued.Where(one => earlier.Contains((one.Destination, one.FormerSequence))).Select(one => (one.Destination, one.Sequence)).ToHashSet();
+        return [.. entry.Checkpoint.OutboxAdded.Where(added => !copies.Contains((added.Destination, added.Sequence)))];
+    }
 }

@@ -19,6 +19,7 @@ internal sealed class HandlerChecker(Cluster cluster)
     private readonly List<(int Number, HandlerCallQueued Call)> pending = [];
     private readonly Dictionary<(string Module, ShardId Queued, ShardId Ended), int> lastEnded = [];
     private readonly Dictionary<string, int> revisions = new(StringComparer.Ordinal);
+    private readonly HashSet<(string Module, string BatchId)> failedBatches = [];
     private int queuedCount;
 
     public void Verify()
@@ -49,9 +50,7 @@ internal sealed class HandlerChecker(Cluster cluster)
             if (happened is HandlerCallQueued queued && queued.Module == module.Name) pending.Add((++queuedCount, queued));
             if (happened is not HandlerCallEnded { IsFinal: true } ended || ended.Module != module.Name || End(ended) is not { } call) continue;
             if (ended.Outcome == CallOutcomeKind.Result) CheckUpload(call, module, uploads);
-            else if (ended.Outcome != CallOutcomeKind.Nothing && !entry.Checkpoint.DeadLettersAdded.Any(
-                deadLetter => deadLetter.Reason.Code == DeadLetter.HandlerFailed && deadLetter.Bytes.Span.SequenceEqual(call.Upload.Span)))
-                Report(call.BatchId, $"{ended.Handler} failed, and no dead letter holds the results");
+            else if (ended.Outcome != CallOutcomeKind.Nothing) CheckFailure(call, entry.Checkpoint);
         }
 
         foreach (var upload in uploads)
@@ -61,6 +60,18 @@ internal sealed class HandlerChecker(Cluster cluster)
             else CountRevision(module.Name, batch, JsonElement.Parse(upload.Value).GetProperty("revision").GetInt32());
         }
     }
+
+    private void CheckFailure(HandlerCallQueued call, ShardCheckpoint checkpoint)
+    {
+        failedBatches.Add((call.Module, call.BatchId));
+        var kept = checkpoint.DeadLettersAdded.Where(deadLetter => deadLetter.Reason.Code == DeadLetter.HandlerFailed);
+        if (!kept.Any(deadLetter => WithoutFlag(deadLetter.Bytes) == WithoutFlag(call.Upload)))
+            Report(call.BatchId, $"{call.Module}.handler failed, and no dead letter holds the results");
+    }
+
+    // The field "complete" changes if an earlier revision of the batch is lost.
+    private static string WithoutFlag(ReadOnlyMemory<byte> upload) =>
+        string.Join(',', JsonElement.Parse(upload.Span).EnumerateObject().Where(field => field.Name != "complete"));
 
     private HandlerCallQueued? End(HandlerCallEnded ended)
     {
@@ -84,13 +95,15 @@ internal sealed class HandlerChecker(Cluster cluster)
 
     private void CheckUpload(HandlerCallQueued call, ModuleConfiguration module, Queue<OutboxEntry> uploads)
     {
-        var expected = module.Handler is null ? Encoding.UTF8.GetString(call.Upload.Span) : ValueFor(call);
-        if (!uploads.TryDequeue(out var upload) || Encoding.UTF8.GetString(upload.Value) != expected)
+        var isComplete = JsonElement.Parse(call.Upload.Span).GetProperty("complete").GetBoolean() && !failedBatches.Contains((call.Module, call.BatchId));
+        bool HasValue(OutboxEntry sent) =>
+            module.Handler is null ? WithoutFlag(sent.Value) == WithoutFlag(call.Upload) : Encoding.UTF8.GetString(sent.Value) == ValueFor(call);
+        if (!uploads.TryDequeue(out var upload) || !HasValue(upload))
             Report(call.BatchId, $"the upload for revision {call.Revision} of {call.Module} is not the value for the batch's results");
         else if (Encoding.UTF8.GetString(upload.Key!) != call.BatchId || !upload.Headers.Contains(KeyValuePair.Create(Header.Batch, call.BatchId)))
             Report(call.BatchId, $"the upload of {call.Module} lacks the batch id in its key or header");
         else if (!upload.Headers.Contains(KeyValuePair.Create(Header.Revision, $"{call.Revision}"))
-            || !upload.Headers.Contains(KeyValuePair.Create(Header.Complete, JsonElement.Parse(call.Upload.Span).GetProperty("complete").GetRawText())))
+            || !upload.Headers.Contains(KeyValuePair.Create(Header.Complete, isComplete ? "true" : "false")))
             Report(call.BatchId, $"the headers of revision {call.Revision} of {call.Module} differ from those of its batch");
     }
 

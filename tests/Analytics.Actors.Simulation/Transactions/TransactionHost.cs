@@ -126,7 +126,7 @@ internal sealed class TransactionHost
 
         if (message is ClaimRequested own && Has(TransactionBug.ClaimWithReplacedWriter)) message = own with { Writer = id };
         if (message is OutputRefused refused && cluster.Bug.SendsAfterRefused)
-            sender.Handle(new ReleaseOutputs(refused.Shard, refused.Epoch, refused.Destination));
+            sender.Handle(new ReleaseOutputs(refused.Shard, refused.Epoch, refused.Destination, refused.Sequence));
         toShards.After(World.Between(0, 15), () => process.Handle(message));
     }
 
@@ -242,6 +242,6 @@ internal sealed class TransactionHost
     private void Fail(RunTransaction transaction, List<(SendStatus Status, string? Error)> deliveries)
     {
         if (Has(TransactionBug.ErrorIsAbort)) failed.UnionWith(transaction.Entries);
-        Complete(new StepOutcome("simulated") { Deliveries = deliveries });
+        Complete(new StepOutcome("simulated") { Deliveries = deliveries, IsTooLarge = transaction.Entries.Any(cluster.Network.IsTooLarge) });
     }
 }

@@ -94,6 +94,9 @@ internal sealed class CoreNode
     /// <summary>The size above which the broker rejects an output.</summary>
     public int MessageBytesMax { get; set; } = int.MaxValue;
 
+    /// <summary>While true, the broker does not respond to outputs.</summary>
+    public bool DelaysSends { get; set; }
+
     /// <summary>True to drop all messages between shards.</summary>
     public bool LosesMessages { get; set; }
 
@@ -456,11 +459,12 @@ internal sealed class CoreNode
 
         public bool Step()
         {
-            if (work.Count == 0) return false;
-            var index = 0;
+            bool MayRun((string Queue, Action Do) item) => !(node.DelaysSends && item.Queue.StartsWith("send ", StringComparison.Ordinal));
+            var index = work.FindIndex(MayRun);
+            if (index < 0) return false;
             if (node.random is { } random)
             {
-                var queues = work.Select(item => item.Queue).Distinct().ToList();
+                var queues = work.Where(MayRun).Select(item => item.Queue).Distinct().ToList();
                 var queue = queues[random.Next(queues.Count)];
                 index = work.FindIndex(item => item.Queue == queue);
             }
@@ -623,7 +627,7 @@ internal sealed class CoreNode
                     SendAll(sends => sender.Enqueue(send.Shard, send.Epoch, send.Entries, node.NowMs, sends));
                     break;
                 case ReleaseOutputs release:
-                    SendAll(sends => sender.Released(release.Shard, release.Epoch, release.Destination, node.NowMs, sends));
+                    SendAll(sends => sender.Released(release.Shard, release.Epoch, release.Destination, release.RemovedUpTo, node.NowMs, sends));
                     break;
                 case BeginCall begin:
                     Call(begin.Call);

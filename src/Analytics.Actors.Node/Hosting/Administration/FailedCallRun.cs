@@ -5,6 +5,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Replays;
 using Analytics.Actors.Engine.Stations.Snapshots;
 using Analytics.Actors.Node.Hosting.Diagnostics;
@@ -186,7 +187,8 @@ internal sealed class FailedCallRun(DeadLetterRequest request, ReplayShard shard
     {
         if (outcome is { Kind: CallOutcomeKind.Nothing, Reason: CallOutcome.NoCode })
             outcome = outcome with { Kind = CallOutcomeKind.Error, Reason = "the module has no code" };
-        if (module.Handler is null && outcome.Json.Length > shard.Settings.UploadBytesMax(module.OutputTopic))
+        var recordBytes = RecordSize.Of(outcome.Json.Length, call.DeadLetter.Station, call.DeadLetter.Call!.Batch, outcome.Version);
+        if (module.Handler is null && recordBytes > shard.Settings.UploadBytesMax(module.OutputTopic))
             outcome = new(CallOutcomeKind.Error, default, $"the result is {outcome.Json.Length} bytes, and fits into no record of {module.OutputTopic}");
         if (!outcome.IsSuccess) Refuse(call.DeadLetter.Id!.Value, $"Module {module.Name} has failed again: {SuspensionLog.Shorten(outcome.Reason)}");
         else if (outcome.Kind == CallOutcomeKind.Nothing) warnings.Add($"Module {module.Name} has returned no result for some calls.");

@@ -69,7 +69,7 @@ internal sealed class OutputChannels(OutputProducers producers, NodeObserver obs
     public void Execute(OutputEffect effect)
     {
         if (effect is not ReleaseOutputs release) throw new UnreachableException($"Only exactly-once output has the effect {effect.GetType().Name}.");
-        Decide((sends, nowMs) => sender.Released(release.Shard, release.Epoch, release.Destination, nowMs, sends));
+        Decide((sends, nowMs) => sender.Released(release.Shard, release.Epoch, release.Destination, release.RemovedUpTo, nowMs, sends));
     }
 
     public void Abandon(ShardId shard, Epoch epoch)

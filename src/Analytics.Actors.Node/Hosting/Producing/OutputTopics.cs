@@ -20,11 +20,15 @@ internal sealed record FoundTopics(
 /// Looks up the topics that shards write to and creates the missing ones. If a topic cannot be created, its outputs wait and all other work
 /// continues.
 /// </summary>
-internal sealed class OutputTopics(string group, KafkaClientOptions kafka, ClientLog log)
+internal sealed class OutputTopics(string group, KafkaClientOptions kafka, ClientLog log, Action<string> warn)
 {
-    // The partition count of a new output or dead-letter topic. The embedded broker creates topics on request only with this count.
-    /// <summary>The partition count of a topic that a node creates.</summary>
+    /// <summary>The partition count of a topic that a node creates. The embedded broker creates topics on request only with this count.</summary>
     public const int Partitions = MockCluster.DefaultPartitions;
+
+    private volatile IReadOnlyList<string> compactionWarnings = [];
+
+    /// <summary>One warning for each compacted topic that receives the uploads of batches, as of the last lookup.</summary>
+    public IReadOnlyList<string> CompactionWarnings => compactionWarnings;
 
     /// <summary>Returns whether shards that run this pipeline write to the topic.</summary>
     public bool IsWritten(string topic, PipelineConfiguration pipeline) => Written(pipeline).Contains(topic);
@@ -82,15 +86,15 @@ internal sealed class OutputTopics(string group, KafkaClientOptions kafka, Clien
                 counts[topic.Name] = count;
         }
 
-        return new FoundTopics(counts, await admin.GetSizeLimitsAsync([.. counts.Keys.Where(topic => IsWritten(topic, pipeline))]).ConfigureAwait(false),
-            missing) { IsEmbedded = await admin.IsEmbeddedAsync().ConfigureAwait(false) };
+        var limits = await ReadSizeLimitsAsync(admin, pipeline, [.. counts.Keys.Where(topic => IsWritten(topic, pipeline))]).ConfigureAwait(false);
+        return new FoundTopics(counts, limits, missing) { IsEmbedded = await admin.IsEmbeddedAsync().ConfigureAwait(false) };
     }
 
-    /// <inheritdoc cref="TopicAdmin.GetSizeLimitsAsync"/>
-    public async Task<IReadOnlyDictionary<string, int>> ReadSizeLimitsAsync(IReadOnlyCollection<string> topics)
+    /// <summary>Returns the size limits that the brokers report, and updates <see cref="CompactionWarnings"/>.</summary>
+    public async Task<IReadOnlyDictionary<string, int>> ReadSizeLimitsAsync(PipelineConfiguration pipeline, IReadOnlyCollection<string> topics)
     {
         using var admin = new TopicAdmin(kafka, log);
-        return await admin.GetSizeLimitsAsync(topics).ConfigureAwait(false);
+        return await ReadSizeLimitsAsync(admin, pipeline, topics).ConfigureAwait(false);
     }
 
     /// <summary>Checks the output topics that a new pipeline adds, without changing anything.</summary>
@@ -106,6 +110,21 @@ internal sealed class OutputTopics(string group, KafkaClientOptions kafka, Clien
             await admin.EnsureInternalTopicAsync(topic, Partitions, cancellation).ConfigureAwait(false);
             return null;
         }).ConfigureAwait(false)).Refused;
+
+    private static string CompactionWarningOf(ModuleConfiguration module) =>
+        $"Topic {module.OutputTopic} is compacted. All revisions of a batch have the same key, so Kafka keeps only the last one, and consumers lose results "
+        + $"of module {module.Name}. Set the topic's cleanup.policy to delete.";
+
+    private async Task<IReadOnlyDictionary<string, int>> ReadSizeLimitsAsync(TopicAdmin admin, PipelineConfiguration pipeline, IReadOnlyCollection<string> topics)
+    {
+        var configurations = await admin.GetConfigurationsAsync(topics).ConfigureAwait(false);
+        // Single results have their station as the key, so compaction keeps the latest result of each station.
+        var batched = pipeline.Modules.Values.Where(module => module is { Enabled: true, Batch.Kind: not BatchKind.None });
+        List<string> warnings = [.. batched.Where(module => configurations.IsCompacted(module.OutputTopic)).Select(CompactionWarningOf)];
+        foreach (var warning in warnings.Except(compactionWarnings)) warn(warning);
+        compactionWarnings = warnings;
+        return configurations.SizeLimits;
+    }
 
     // Skips the topics that the current version also writes to, because such a missing topic must not block other changes.
     private async Task<(IReadOnlyList<PlannedChange> Refused, IReadOnlyList<string> Notes)> AskAsync(

@@ -11,10 +11,12 @@ internal sealed class TopicLimits(NodeContext context, CurrentSettings settings,
 
     private long? refreshedAt;
 
-    /// <summary>Each request opens connections to the brokers, so a node sends none until an output may have been too large.</summary>
+    /// <summary>Each request opens connections to the brokers, so a node sends none until an operator has a reason to change a topic.</summary>
     public Task RefreshIfDueAsync()
     {
-        if (!context.Observer.HasLargeOutputs || (refreshedAt is { } last && time.GetElapsedTime(last) < Interval)) return Task.CompletedTask;
+        var expectsChange = context.Observer.HasLargeOutputs || context.OutputTopics.CompactionWarnings.Count > 0;
+        var isRecent = refreshedAt is { } last && time.GetElapsedTime(last) < Interval;
+        if (!expectsChange || isRecent) return Task.CompletedTask;
         refreshedAt = time.GetTimestamp();
         return RefreshAsync();
     }
@@ -27,7 +29,8 @@ internal sealed class TopicLimits(NodeContext context, CurrentSettings settings,
         if (topics.Count == 0) return;
         try
         {
-            if (await context.OutputTopics.ReadSizeLimitsAsync(topics).ConfigureAwait(false) is { Count: > 0 } limits) shards.Post(new TopicLimitsSeen(limits));
+            var limits = await context.OutputTopics.ReadSizeLimitsAsync(current.Pipeline, topics).ConfigureAwait(false);
+            if (limits.Count > 0) shards.Post(new TopicLimitsSeen(limits));
         }
         catch (BrokerUnavailableException)
         {

@@ -1,6 +1,7 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Windows;
+using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Stations;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
@@ -165,7 +166,7 @@ internal sealed class RehearsedVersion : IRehearsedVersion, IAsyncDisposable
         for (var attempt = 1; ; attempt++)
         {
             var outcome = await AttemptAsync(new ModuleCall(default, module, input) { Order = CallOrder.Replay }, cancellation).ConfigureAwait(false);
-            if (outcome.Json.Length > node.Options.MaxRecordBytes)
+            if (RecordSize.Of(outcome.Json.Length, input.Station, "", outcome.Version) > node.Options.MaxRecordBytes)
                 return new CallOutcome(CallOutcomeKind.Error, default, $"the result is {outcome.Json.Length} bytes, which exceeds maxRecordBytes");
             if (!AttemptPolicy.IsRetried(module, attempt, outcome)) return outcome;
             var delayMs = delaysRetries ? Math.Min(RetryDelayMaxMs, AttemptPolicy.RetryDelayMs(module, attempt, Random.Shared.NextDouble())) : 0;

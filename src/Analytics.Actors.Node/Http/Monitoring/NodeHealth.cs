@@ -72,6 +72,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         if (conditions.TopicsWithFewReplicas is { Count: > 0 } few)
             notes.Add($"The replication factor of {ProblemGroups.Listed(few)} is lower than that of a source topic. A broker outage can delay results, and a "
                 + "disk failure can lose them, while the input is still available. Add replicas with kafka-reassign-partitions.sh.");
+        notes.AddRange(conditions.CompactionWarnings);
         notes.AddRange(node.Pipeline.Deployment.Notices.Select(notice => notice.Text));
         if (conditions.StoreWarning is { } storeWarning) notes.Add(storeWarning);
         notes.AddRange(conditions.MachineWarnings);

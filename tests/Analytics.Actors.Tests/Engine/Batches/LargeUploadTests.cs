@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Engine.Nodes;
@@ -36,8 +37,6 @@ public class LargeUploadTests
             });
             node.Produce(Meters, Values(1, [.. sizes.Keys]));
 
-            // A part that the broker rejects moves behind the later parts.
-            var mayReorder = limit == "unknown" || (limit == "compressed" && sizes.Values.Count(size => size > Limit) > 1);
             List<string> results = [], failed = [];
             var uploads = node.Uploads("m");
             foreach (var upload in uploads)
@@ -47,19 +46,18 @@ public class LargeUploadTests
                 foreach (var station in own) ((string)(upload["versions"]?[station] ?? upload["version"])!).ShouldBe($"v{sizes[station]}");
                 results.AddRange(own);
                 failed.AddRange(BatchTests.Texts(upload["failed"]));
-                if (!mayReorder) MissingIn(upload).ShouldBe(sizes.Count - results.Count - failed.Count);
+                MissingIn(upload).ShouldBe(sizes.Count - results.Count - failed.Count);
             }
 
             results.Order().ShouldBe(sizes.Keys.Where(station => sizes[station] is > 0 and < Limit).Order());
             failed.Order().ShouldBe(sizes.Keys.Where(station => sizes[station] is < 0 or > Limit).Order());
             node.Events.OfType<DeadLettered>().Select(dead => dead.DeadLetter.Station).Order().ShouldBe(failed.Where(station => sizes[station] > 0).Order());
-            var revisions = uploads.Select(upload => (int)upload["revision"]!).ToList();
-            revisions.ShouldBe(revisions.Distinct().Order());
-            Headers(node)[^1].ShouldEndWith("true");
-            MissingIn(uploads[^1]).ShouldBe(sizes.Values.Count(size => size == 0));
-            if (mayReorder) continue;
+            uploads.Select(upload => (int)upload["revision"]!).ShouldBe(Enumerable.Range(1, uploads.Count));
             Headers(node).ShouldBe(Enumerable.Range(1, uploads.Count).Select(number => $"{number} {(number == uploads.Count ? "true" : "false")}"));
-            uploads.Count.ShouldBeLessThanOrEqualTo(2 + (node.Logs(Output).Sum(entry => entry.Value.Length) / (Limit / 2)));
+            // The search for an unknown limit leaves smaller parts.
+            if (limit == "unknown") continue;
+            var oversized = limit == "compressed" ? sizes.Values.Count(size => size > Limit) : 0;
+            uploads.Count.ShouldBeLessThanOrEqualTo(2 + oversized + (node.Logs(Output).Sum(entry => entry.Value.Length) / (Limit / 2)));
         }
     }
 
@@ -103,6 +101,89 @@ public class LargeUploadTests
         node.Replay(2);
         Headers(node).ShouldBe(["1 true"]);
         node.Logs(Output).Single().Value.ShouldBe(Sized(100_000).Json.ToArray());
+    }
+
+    [Theory]
+    [InlineData("maxRecordBytes")]
+    [InlineData("topic")]
+    public void A_part_fits_the_limit_with_its_key_and_all_headers(string limit)
+    {
+        var node = Start(limit).Module("m", _ => Sized(1) with { Version = new string('é', 40) });
+
+        node.Produce(Meters, Values(1, [.. Enumerable.Range(0, 1_000).Select(number => $"S{number}")]));
+
+        // A record batch has 61 bytes. A record has at most 36 more, and each of its headers has two lengths.
+        var sizes = node.Logs(Output).Select(entry => 61 + 36 + entry.Key!.Length + entry.Value.Length
+            + entry.Headers.Sum(header => 3 + header.Key.Length + Encoding.UTF8.GetByteCount(header.Value)));
+        sizes.Max().ShouldBeInRange(Limit - 300, Limit);
+    }
+
+    [Fact]
+    public void The_parts_of_a_rejected_window_revision_precede_its_next_revision()
+    {
+        var node = Start("unknown", """ "batch": { "kind": "window", "length": "1h", "deadline": "1s" }""").Module("m", call => Sized((int)call.Input["value"]!));
+        node.DelaysSends = true;
+        node.Produce(Meters, Values(5_000, "S1", "S2"));
+        node.Advance(2_000);
+        node.Produce(Meters, Values(1, "S1"));
+        node.Advance(2_000);
+
+        node.DelaysSends = false;
+        node.Run();
+
+        Headers(node).ShouldBe(["1 false", "2 true", "3 true"]);
+        node.Uploads("m")[^1]["stations"]![0]!["x"]!.ToString().ShouldBe("x");
+        node.DeadLetters.ShouldBeEmpty();
+    }
+
+    [Theory]
+    [InlineData("topic", false)]
+    [InlineData("compressed", false)]
+    [InlineData("compressed", true)]
+    public void No_payload_is_complete_after_an_earlier_one_was_too_large(string limit, bool isQueued)
+    {
+        var node = Start(limit, """ "batch": { "handler": true }""").Module("m", call => call.Station == "slow" ? null : Sized(1))
+            .Module("m.handler", call => Sized((int)call.Input["revision"]! == 1 ? 100_000 : 1));
+        node.DelaysSends = isQueued;
+        node.Produce(Meters, Values(1, "S1", "slow"));
+        node.Advance(5_000);
+        if (!isQueued) node.Restart();
+        node.Complete("m", "slow", Sized(1));
+
+        node.DelaysSends = false;
+        node.Run();
+
+        Headers(node).ShouldBe(["2 false"]);
+    }
+
+    [Fact]
+    public void A_waiting_handler_call_remembers_that_the_previous_revision_has_failed()
+    {
+        var node = Start("topic", """ "retries": 0, "batch": { "handler": true }""").Module("m", call => call.Station == "slow" ? null : Sized(1))
+            .Hold("m.handler");
+        node.Produce(Meters, Values(1, "S1", "slow"));
+        node.Advance(5_000);
+        node.Complete("m", "slow", Sized(1));
+        node.Complete("m.handler", "METERS:0:0", Error("down"));
+
+        node.Module("m.handler", _ => Sized(1)).Restart();
+
+        Headers(node).ShouldBe(["2 false"]);
+    }
+
+    [Theory]
+    [InlineData(0, false)]
+    [InlineData(61_000, true)]
+    public void A_rejected_size_is_remembered_for_a_minute(long pauseMs, bool staysWhole)
+    {
+        var node = Start("unknown").Module("m", _ => Sized(5_000));
+        node.Produce(Meters, Values(1, "S1", "S2"));
+        node.MessageBytesMax = 200_000;
+        node.Advance(pauseMs);
+
+        node.Produce(Meters, Values(2, "S1", "S2", "S3"));
+
+        node.Uploads("m").Count.ShouldBe(staysWhole ? 3 : 5);
     }
 
     private static int MissingIn(JsonObject upload) => (int?)upload["missing_count"] ?? upload["missing"]!.AsArray().Count;

@@ -110,7 +110,7 @@ public class HandlerCallTests
     }
 
     [Theory]
-    [InlineData(true, "the returned value is 9011 bytes, which exceeds the limit of 8000 bytes (maxRecordBytes)")]
+    [InlineData(true, "the returned value is 9320 bytes as a record, which exceeds the limit of 8000 bytes (maxRecordBytes)")]
     [InlineData(false, CallOutcome.NoHandler)]
     public void A_value_that_is_too_large_and_a_handler_without_code_are_failures(bool hasCode, string reason)
     {

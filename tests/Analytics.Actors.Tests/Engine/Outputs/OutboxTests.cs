@@ -49,7 +49,7 @@ public class OutboxTests
         outbox.IsWaiting.ShouldBeFalse();
         outbox.TakeReleased().ShouldBeEmpty();
         outbox.Committed([], held);
-        outbox.TakeReleased().ShouldBe([First]);
+        outbox.TakeReleased().ShouldBe([new(First, 1)]);
         outbox.TakeReleased().ShouldBeEmpty();
         outbox.Count.ShouldBe(1);
     }

@@ -96,7 +96,7 @@ public class OutputSenderTests
         End(First, 2, SendStatus.Refused).ShouldBe(SendVerdict.Undeliverable);
         End(First, 0, SendStatus.Acknowledged, 1);
         Taken().ShouldBeEmpty("those behind it wait for the checkpoint with its dead letter");
-        sender.Released(new ShardId(0), Epoch, First, nowMs, sends);
+        sender.Released(new ShardId(0), Epoch, First, removedUpTo: 2, nowMs, sends);
         Taken().ShouldBe(["FIRST[0] 0.3 Pipelined", "FIRST[0] 0.4 Pipelined", "FIRST[0] 0.5 Pipelined"]);
     }
 

@@ -42,7 +42,7 @@ public class OutputChannelsTests
         // Later outputs for this partition wait, but other partitions continue.
         channels.Send(new SendOutputs(shard, epoch, [Entry(other, 0, "elsewhere")]));
         await reports.WaitFor(report => report is OutputsSent sent && sent.Destination == other);
-        channels.Execute(new ReleaseOutputs(shard, epoch, refused));
+        channels.Execute(new ReleaseOutputs(shard, epoch, refused, RemovedUpTo: 5));
         await reports.WaitFor(report => report is OutputsSent { UpToSequence: 6 });
 
         var sink = new RecordingSink();
