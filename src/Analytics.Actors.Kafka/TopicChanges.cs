@@ -1,4 +1,5 @@
 using System.Globalization;
+using Analytics.Actors.Kafka.Lookups;
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
 

@@ -115,7 +115,8 @@ internal sealed class OutputTopics(string group, KafkaClientOptions kafka, Clien
         $"Topic {module.OutputTopic} is compacted. All revisions of a batch have the same key, so Kafka keeps only the last one, and consumers lose results "
         + $"of module {module.Name}. Set the topic's cleanup.policy to delete.";
 
-    private async Task<IReadOnlyDictionary<string, int>> ReadSizeLimitsAsync(TopicAdmin admin, PipelineConfiguration pipeline, IReadOnlyCollection<string> topics)
+    private async Task<IReadOnlyDictionary<string, int>> ReadSizeLimitsAsync(
+        TopicAdmin admin, PipelineConfiguration pipeline, IReadOnlyCollection<string> topics)
     {
         var configurations = await admin.GetConfigurationsAsync(topics).ConfigureAwait(false);
         // Single results have their station as the key, so compaction keeps the latest result of each station.

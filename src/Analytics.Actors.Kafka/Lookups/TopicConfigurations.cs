@@ -2,7 +2,7 @@ using System.Globalization;
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
 
-namespace Analytics.Actors.Kafka;
+namespace Analytics.Actors.Kafka.Lookups;
 
 /// <summary>The options of those topics that the brokers have described.</summary>
 internal sealed class TopicConfigurations(Dictionary<string, Dictionary<string, ConfigEntryResult>> byTopic)
