@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
@@ -236,6 +237,14 @@ internal sealed class OutcomeChecker(Cluster cluster, Workload workload, IReadOn
         if (ended[key] == 2) report(new Finding($"batch {key.Module} {key.BatchId} ended twice", key.BatchId));
     }
 
+    private bool HasLostResults(string module, string batchId) => cluster.Store.Timeline.OfType<Committed>()
+        .SelectMany(committed => committed.Checkpoint.DeadLettersAdded).Any(deadLetter => deadLetter.Reason.Code switch
+        {
+            "output-refused" => deadLetter.Bytes.Span.StartsWith(Encoding.UTF8.GetBytes($"{{\"batch_id\":\"{batchId}\",\"module\":\"{module}\"")),
+            "late-answer" => deadLetter.Reason.Detail.Contains($"module {module} arrived too late. Batch {batchId} ", StringComparison.Ordinal),
+            _ => false,
+        });
+
     // A complete batch has every outcome in its first upload. A batch that timed out reports late outcomes in revisions, unless it was evicted. Each
     // station is reported once.
     private void CheckUploads((string Module, string BatchId) key, bool isComplete, bool isAtRest, Action<Finding> report)
@@ -275,7 +284,8 @@ internal sealed class OutcomeChecker(Cluster cluster, Workload workload, IReadOn
 
         if (isComplete && revisions.Count > 1) Wrong("it was complete, and has a revision");
         var hasAllOutcomes = isComplete || reported.Count == expected.Count;
-        if (hasAllOutcomes && revisions.Count > 0 && !declaredComplete.Contains(key)) Wrong("it has all outcomes, and no upload declares it complete");
+        var mustBeDeclared = hasAllOutcomes && revisions.Count > 0 && !HasLostResults(key.Module, key.BatchId);
+        if (mustBeDeclared && !declaredComplete.Contains(key)) Wrong("it has all outcomes, and no upload declares it complete");
         foreach (var station in expected)
         {
             var actual = OutcomeOf(key, station);
