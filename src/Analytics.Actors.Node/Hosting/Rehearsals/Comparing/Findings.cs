@@ -42,6 +42,7 @@ internal static class Findings
             Difference.Blank => 10 * after.Filled < before.Filled || HasLostNumbers(before, after),
             Difference.Larger => 2 * count > before.Filled || after.AbsoluteSum >= Difference.Tenfold * before.AbsoluteSum,
             Difference.Smaller => 2 * count > before.Filled || before.AbsoluteSum >= Difference.Tenfold * after.AbsoluteSum,
+            Difference.Sign => 2 * count > before.Filled,
             _ => true,
         };
         return isSuspicious ? Suspicious : Minor;

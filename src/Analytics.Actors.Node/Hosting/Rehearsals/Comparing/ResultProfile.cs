@@ -12,6 +12,14 @@ internal sealed class ResultField(string? parent)
     // Smaller numbers are rounding errors, and the sums of larger numbers could overflow.
     private const double Tiny = 1e-9, Huge = 1e100;
 
+    // A week of five-minute periods.
+    private const int KeptNumbersMax = 2_016;
+
+    // The cosine of the angle between the old and the new values. It is -1 for an exact reversal, and near 0 for unrelated values.
+    private const double ReversedCosine = -0.5;
+
+    // The first values in their order, with 0 for one that is not a number.
+    private readonly List<double> kept = [];
     private double sum, absoluteSum;
 
     public string? Parent => parent;
@@ -43,6 +51,20 @@ internal sealed class ResultField(string? parent)
         }
     }
 
+    /// <summary>Returns true if the values mostly have the opposite sign at the same positions. The mean of a plan can be zero in both versions.</summary>
+    public bool IsReversalOf(ResultField other)
+    {
+        double product = 0, ownSquares = 0, otherSquares = 0;
+        foreach (var (own, others) in kept.Zip(other.kept))
+        {
+            product += own * others;
+            ownSquares += own * own;
+            otherSquares += others * others;
+        }
+
+        return product < ReversedCosine * Math.Sqrt(ownSquares) * Math.Sqrt(otherSquares);
+    }
+
     public void AddList(int depth) => Depth = Math.Max(Depth, depth);
 
     public void Add(JsonElement value)
@@ -58,6 +80,7 @@ internal sealed class ResultField(string? parent)
         };
         Types |= type;
         if (type == FieldTypes.Number) Numbers++;
+        if (kept.Count < KeptNumbersMax) kept.Add(isFilled ? number : 0);
         if (!isFilled)
         {
             Blanks++;

@@ -32,7 +32,7 @@ internal sealed class ModuleRun
 internal readonly record struct Difference(string Module, string Kind, string Field = "")
 {
     public const string Failure = "failure", NoResult = "no-result", Slower = "slower";
-    public const string Missing = "missing", Type = "type", Blank = "blank", Larger = "larger", Smaller = "smaller";
+    public const string Missing = "missing", Type = "type", Blank = "blank", Larger = "larger", Smaller = "smaller", Sign = "sign";
 
     /// <summary>A tenfold change, with a margin for rounded results.</summary>
     public const double Tenfold = 9.5;
@@ -113,6 +113,7 @@ internal sealed record RunPair(string Module, ModuleRun? Current, ModuleRun New)
             _ when before.Magnitude == 0 || after.Magnitude == 0 => null,
             _ when after.Magnitude >= Difference.Tenfold * before.Magnitude => Difference.Larger,
             _ when before.Magnitude >= Difference.Tenfold * after.Magnitude => Difference.Smaller,
+            _ when after.IsReversalOf(before) => Difference.Sign,
             _ => null,
         };
     }

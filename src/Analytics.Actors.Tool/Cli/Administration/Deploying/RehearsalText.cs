@@ -102,6 +102,7 @@ internal static class RehearsalText
         Difference.Type => "another type",
         Difference.Blank => "null, zero or empty",
         Difference.Larger => "at least 10 times as large",
+        Difference.Sign => "the opposite sign",
         _ => "at most a tenth",
     } + $" for {Stations(difference.Stations)}");
 

@@ -34,6 +34,10 @@ public sealed class RehearsalTests
     [InlineData("""{"guns": [{"kw": 1}]}""", """{"guns": []}""", "blank guns")]
     [InlineData("""{"guns": [{"kw": 0.7}]}""", """{"guns": [{"kw": 7}]}""", "larger guns.kw")]
     [InlineData("""{"kw": [-40, 40]}""", """{"kw": [-0.04, 0.04]}""", "smaller kw")]
+    [InlineData("""{"kw": 40}""", """{"kw": -38}""", "sign kw")]
+    [InlineData("""{"plan": [40, 0, -40, null]}""", """{"plan": [-40, 0, 40, null]}""", "sign plan")]
+    [InlineData("""{"plan": [{"kw": 9}, {"kw": -5}]}""", """{"plan": [{"kw": -8}, {"kw": 6}, {"kw": 1}]}""", "sign plan.kw")]
+    [InlineData("""{"plan": [40, 1, -40]}""", """{"plan": [38, -1, -41]}""", "")]
     [InlineData("""{"kw": 40}""", null, "no-result")]
     public async Task Changed_results_are_judged_alike_for_few_and_many_stations(string current, string? next, string findings)
     {
@@ -56,6 +60,8 @@ public sealed class RehearsalTests
         FindingsOf(await RehearseAsync(100, station => station < 10 ? new { soc = 1 } : "{}", _ => "{}")).ShouldBe("missing soc");
         FindingsOf(await RehearseAsync(100, _ => new { kw = 5 }, station => new { kw = station < 20 ? null : (int?)5 })).ShouldBe("blank kw");
         FindingsOf(await RehearseAsync(100, station => new { kw = station < 20 ? 0.01 : 5 }, station => new { kw = station < 10 ? 0 : 5 })).ShouldBe("");
+        FindingsOf(await RehearseAsync(100, _ => new { bias = 1 }, station => new { bias = station < 30 ? -1 : 1 })).ShouldBe("");
+        FindingsOf(await RehearseAsync(100, station => new { kw = station < 10 ? 5 : 0 }, station => new { kw = station < 10 ? -5 : 0 })).ShouldBe("sign kw");
         FindingsOf(await RehearseAsync(100, station => new { alerts = station < 10 ? 1 : 0 }, station => new { alerts = station / 90 })).ShouldBe("");
     }
 
