@@ -21,6 +21,19 @@ public class NodeConfigurationTests
     }
 
     [Fact]
+    public void The_production_file_has_the_documented_defaults()
+    {
+        using var folder = new ConfigurationFolder();
+        File.WriteAllText(folder.Node, """{ "kafka": { "bootstrapServers": "localhost:9092" }, "store": { "url": "postgres://localhost/analytics" } }""");
+        var production = NodeConfiguration.Read(Path.Combine(PipelineFiles.Folder, "production.json"), new Dictionary<string, string>(), []).Require();
+
+        var changed = production.Describe().Split('\n').Except(folder.Read().Require().Describe().Split('\n')).Select(line => line.Split(':')[0].Trim());
+
+        // The other keys name the installation's own servers and files.
+        changed.Where(key => key.Split('.')[0] is not ("kafka" or "store" or "pipeline")).ShouldBeSubsetOf(["code.folders"]);
+    }
+
+    [Fact]
     public void The_development_file_is_loopback_sqlite_and_ports_8000_and_8001()
     {
         var options =
