@@ -45,9 +45,18 @@ public partial class ReferencePageTests
     {
         using var metrics = new NodeMetrics();
         // A label appears only after a measurement, so record one with every method that adds series.
-        var recorders = typeof(NodeMetrics).GetMethods(BindingFlags.Instance | BindingFlags.Public | BindingFlags.DeclaredOnly)
-            .Where(method => method.ReturnType == typeof(void) && !Removal().IsMatch(method.Name));
-        foreach (var method in recorders) method.Invoke(metrics, [.. method.GetParameters().Select(parameter => SampleOf(parameter.ParameterType))]);
+        object[] owners = [metrics, metrics.Forecasts, metrics.History, metrics.Questions, metrics.Notifications];
+        foreach (var owner in owners)
+        {
+            var recorders = owner.GetType().GetMethods(BindingFlags.Instance | BindingFlags.Public | BindingFlags.DeclaredOnly)
+                .Where(method => method.ReturnType == typeof(void) && !method.IsSpecialName && !Removal().IsMatch(method.Name));
+            foreach (var method in recorders) method.Invoke(owner, [.. method.GetParameters().Select(parameter => SampleOf(parameter.ParameterType))]);
+        }
+
+        metrics.Guns.Set(new ShardId(0), [new("text", 1)]);
+        metrics.History.Lag = () => [new HistoryLag("text", 1, default)];
+        metrics.Executors.Loads = () => [default];
+        metrics.Modules.Read = () => [new ModuleReading("text", null, () => 1)];
         var rows = Family().Matches(metrics.Text.Render()).Select(family => new[]
         {
             $"`{family.Groups["name"]}`", family.Groups["type"].Value,
@@ -115,7 +124,8 @@ public partial class ReferencePageTests
     }
 
     private static object? SampleOf(Type type) =>
-        type == typeof(string) ? "text"
+        type.IsByRef ? SampleOf(type.GetElementType()!)
+        : type == typeof(string) ? "text"
         : type == typeof(TopicPartition) ? new TopicPartition("text", 0)
         : type == typeof(DataQuality)
             ? new DataQuality { AvailableTopics = [], MissingTopics = [], FailedTopics = [], TotalTopics = 1, AgeSeconds = [], Overwritten = [] }
