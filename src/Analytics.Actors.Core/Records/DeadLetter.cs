@@ -89,6 +89,9 @@ internal sealed record DeadLetter(
         SourcePartition source, long offset, int index, string station, Rejection reason, ReadOnlyMemory<byte> bytes, long nowMs) =>
         new(source, offset, index, station, reason, bytes, bytes.Length, Records.Binary.Checksum.Of(bytes.Span), nowMs);
 
+    /// <summary>Returns the words that begin the detail of a module's lost result. The dead letter has no other field for the module.</summary>
+    public static string ResultOf(string module) => $"The result of module {module} ";
+
     /// <summary>
     /// Returns a copy that any store accepts: it has the id, truncated bytes, and a truncated detail that is valid Unicode.
     /// </summary>

@@ -535,7 +535,7 @@ internal sealed class BatchRegister(
 
     private void RejectResult(BatchKey key, SourcePartition source, long offset, string station, ReadOnlyMemory<byte> result, long nowMs)
     {
-        var reason = new Rejection("late-answer", $"The result of module {key.Module} arrived too late. Batch {key.BatchId} had already closed.");
+        var reason = new Rejection("late-answer", $"{DeadLetter.ResultOf(key.Module)}arrived too late. Batch {key.BatchId} had already closed.");
         outputs.Reject(DeadLetter.Of(source, offset, 0, station, reason, result, nowMs));
     }
 

@@ -38,8 +38,10 @@ internal sealed class OutcomeRouter(ShardSettings settings, ShardOutputs outputs
         if (IsTooLarge(result))
         {
             outcome = Outcome.Error;
-            reason = $"the result is {result.Length} bytes, which exceeds the limit of {settings.RecordBytesMax - 4096} bytes (maxRecordBytes)";
-            var rejection = new Rejection(DeadLetter.UploadTooLarge, $"Module {module}, batch {pending.BatchId}: {reason}. Return a smaller result.");
+            var excess = $"is {result.Length} bytes, which exceeds the limit of {settings.RecordBytesMax - 4096} bytes (maxRecordBytes)";
+            reason = $"the result {excess}";
+            var rejection = new Rejection(
+                DeadLetter.UploadTooLarge, $"{DeadLetter.ResultOf(module)}for batch {pending.BatchId} {excess}. Return a smaller result.");
             outputs.Reject(DeadLetter.Of(pending.Source, pending.Offset, 0, station, rejection, result, nowMs));
             result = default;
         }

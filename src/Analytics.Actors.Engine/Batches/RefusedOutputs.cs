@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
@@ -87,8 +88,11 @@ internal sealed class RefusedOutputs(ShardOutputs outputs, BatchRegister batches
     private void Reject(OutboxEntry entry, string code, byte[] bytes, string why, long nowMs)
     {
         var destination = entry.Destination;
+        // The key of a single result is its station.
+        var isSingleResult = BatchUpload.Of(entry) is null && WriterOf(destination.Topic) is not null;
+        var station = isSingleResult ? Encoding.UTF8.GetString(entry.Key!) : "";
         var reason = new Rejection(code, $"{destination} rejected output record {Header.OriginOf(entry)}: {why}");
-        outputs.Reject(DeadLetter.Of(new SourcePartition(destination.Topic, 0, destination.Partition), -1, 0, "", reason, bytes, nowMs));
+        outputs.Reject(DeadLetter.Of(new SourcePartition(destination.Topic, 0, destination.Partition), -1, 0, station, reason, bytes, nowMs));
     }
 
     private ModuleConfiguration? WriterOf(string topic) => outputs.Settings.Pipeline.Modules.Values.FirstOrDefault(module => module.OutputTopic == topic);

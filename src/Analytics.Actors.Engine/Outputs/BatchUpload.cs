@@ -42,7 +42,7 @@ internal readonly record struct BatchUpload(string Topic, string BatchId, byte[]
         {
             var reason = new Rejection(
                 DeadLetter.UploadTooLarge,
-                $"The result of module {divider.Module} for batch {BatchId} is {result.Length} bytes, and fits into no record of {Topic}. "
+                $"{DeadLetter.ResultOf(divider.Module)}for batch {BatchId} is {result.Length} bytes, and fits into no record of {Topic}. "
                 + "Return a smaller result, or raise max.message.bytes of the topic, up to maxRecordBytes.");
             outputs.Reject(DeadLetter.Of(new SourcePartition(Topic, 0, 0), -1, 0, station, reason, result, nowMs));
         }

@@ -132,7 +132,7 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
         if (FindExcess(topic, RecordSize.Of(value.Length, key, resultId ?? batchId, version.Module, traces.Newest is not null)) is { } excess)
         {
             var reason = new Rejection(DeadLetter.UploadTooLarge, $"The upload {excess}.");
-            Reject(DeadLetter.Of(new SourcePartition(topic, 0, 0), -1, 0, "", reason, value, nowMs));
+            Reject(DeadLetter.Of(new SourcePartition(topic, 0, 0), -1, 0, revision is null ? key : "", reason, value, nowMs));
             return null;
         }
 

@@ -445,6 +445,15 @@ internal sealed class StationDiagnosis
             new(name, state, arrivedMs, window?.NewestMs, why, next ?? $"analytics records {topic.SourceName}{only}");
     }
 
+    // The station's shard does not learn that a result was too large or too late for its upload.
+    private StoredDeadLetter? FindLostResult(ModuleConfiguration module, RecentOutcome? last) => facts.DeadLetters.FirstOrDefault(stored =>
+    {
+        var deadLetter = stored.DeadLetter;
+        if (deadLetter.Form != RejectedForm.Internal || deadLetter.TimeMs < last?.AtMs) return false;
+        var isOfOutputTopic = deadLetter.Source.Topic == module.OutputTopic;
+        return isOfOutputTopic || deadLetter.Reason.Detail.StartsWith(DeadLetter.ResultOf(module.Name), StringComparison.Ordinal);
+    });
+
     private ModuleState StateOf(ModuleConfiguration module)
     {
         var name = module.Name;
@@ -458,6 +467,9 @@ internal sealed class StationDiagnosis
             return Is(Suspended, $"its calls wait, because module {cause.Module} is suspended", "analytics modules list", cause.Since);
         if (facts.Issues.FirstOrDefault(call => call.Origin == name && call.Kind == StationIssue.Call) is { } failing)
             return Is(Fails, failing.Text, tryIt, failing.At.ToUnixTimeMilliseconds());
+        if (FindLostResult(module, last) is { } lost)
+            return Is(Fails, $"its latest result became a dead letter: {lost.DeadLetter.Reason}", $"analytics dead-letters show {lost.Id}",
+                lost.DeadLetter.TimeMs);
         if (last is not { Outcome: Outcome.Result }
             && station.Calls.FirstOrDefault(call => call.Module == name && call.CapturedMs is not null) is { } pending)
             return Is(Pending, $"{pending.State}, attempt {Math.Max(1, pending.Attempts)}", $"analytics station {id} --watch",
