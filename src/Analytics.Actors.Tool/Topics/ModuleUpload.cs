@@ -23,6 +23,9 @@ internal sealed record ModuleUpload(
     /// <summary>The start of the result's event-time window, or null if the result has no window.</summary>
     public string? Window { get; init; }
 
+    /// <summary>The missing stations that a part of a large upload only counts.</summary>
+    public int UnlistedMissing { get; init; }
+
     /// <summary>The version of the module that computed the results. Uploads of earlier releases have none.</summary>
     public string? Version { get; init; }
 
@@ -82,6 +85,7 @@ internal sealed record ModuleUpload(
             Results = [.. Results.Where(result => result.Key == station)],
             Failed = [.. Failed.Where(failed => failed == station)],
             Missing = [.. Missing.Where(missing => missing == station)],
+            UnlistedMissing = 0,
         };
         return filtered.Results.Count + filtered.Failed.Count + filtered.Missing.Count == 0 ? null : filtered;
     }
@@ -112,9 +116,13 @@ internal sealed record ModuleUpload(
         if ((upload["stations"] ?? upload["results"]) is not JsonArray results || upload["batch_id"] is not { } batch) return null;
         var byStation = results.OfType<JsonObject>().Where(result => result[Station] is not null)
             .Select(result => KeyValuePair.Create(Text(result[Station]), WithoutStationId(result))).ToList();
+        var missing = Texts(upload["missing"]);
         return new ModuleUpload(
             place, Text(batch), (int)Math.Max(1, Tables.Number(upload["revision"])), (int?)upload["expected_count"], byStation,
-            Texts(upload["failed"]), Texts(upload["missing"]), byStation.Count);
+            Texts(upload["failed"]), missing, byStation.Count)
+        {
+            UnlistedMissing = Math.Max(0, (int)Tables.Number(upload["missing_count"]) - missing.Count),
+        };
     }
 
     // If a module wrote a field twice, the last value wins, as in most JSON readers.

@@ -65,6 +65,7 @@ internal sealed class ResultsCommand
 
             --json prints one line per station with the fields "time", "batch_id", "revision", "station", "outcome", "result" and, if known, "version"
             and "reason". With --recomputed, each line also has "recomputed": true. The outcome is result, failed or missing.
+            If a part of a large upload does not list its missing stations, its lines have their number in "missing_count".
 
             The upload of a batch handler is shown as it is. With --json, it is one line with the fields "time", "batch_id", "outcome" (with the value
             "payload") and "payload". --station selects the payloads that contain the station id as a key or a string.
@@ -210,6 +211,7 @@ internal sealed class ResultsCommand
             if (result is not null && (upload.OtherVersions?[station]?.ToString() ?? upload.Version) is { } version)
                 line["version"] = version;
             if (upload.IsRecomputed) line["recomputed"] = true;
+            if (upload.UnlistedMissing > 0) line["missing_count"] = upload.Missing.Count + upload.UnlistedMissing;
             return Json(line);
         }
     }
@@ -252,8 +254,8 @@ internal sealed class ResultsCommand
         var versions = (upload.OtherVersions?.Select(other => $"{other.Value}") ?? []).Prepend(upload.Version).OfType<string>().Distinct().ToList();
         var version = versions switch { [] => "", [var only] => $", version {only}", _ => $", versions {string.Join(" and ", versions)}" };
         var source = version + (upload.IsRecomputed ? ", recomputed" : "");
-        yield return Visible(
-            $"{time}  {upload.Batch}: {count}{revision}{source}{Named("failed", upload.Failed)}{Named("missing", upload.Missing)}");
+        var missing = upload.UnlistedMissing > 0 ? $"; missing: {upload.Missing.Count + upload.UnlistedMissing}, not listed" : Named("missing", upload.Missing);
+        yield return Visible($"{time}  {upload.Batch}: {count}{revision}{source}{Named("failed", upload.Failed)}{missing}");
         foreach (var (station, result) in upload.Results) yield return Screen.Truncate(Visible($"  {station}  {Brief(result)}"), width);
         if (upload.Omitted > 0) yield return $"  and {upload.Omitted} more (--limit, --station)";
     }

@@ -49,17 +49,19 @@ internal static class BatchCheck
                 faults.Add(before is null ? "a station does not belong to the batch" : "a late station was not listed as missing");
         }
 
+        var absentCount = mayAppear.Count - upload.Stations!.Count - upload.Failed!.Count;
+        if (upload.MissingCount is { } counted && counted != absentCount) faults.Add("missing_count does not match the number of missing stations");
         return faults;
     }
 
     /// <summary>Returns the batch's state after an upload, or null if every station is accounted for.</summary>
-    public static OpenBatch? After(DemoUpload upload, OpenBatch? before, long readMs)
+    public static OpenBatch? After(DemoUpload upload, IReadOnlyCollection<string> expected, OpenBatch? before, long readMs)
     {
         var open = before ?? new OpenBatch();
         open.Revision = upload.Revision!.Value;
         open.ReadMs = readMs;
-        if (before is null) open.Missing.UnionWith(upload.Missing!);
-        else open.Missing.ExceptWith(upload.Stations!.Concat(upload.Failed!));
+        if (before is null) open.Missing.UnionWith(upload.MissingCount is null ? upload.Missing! : expected);
+        open.Missing.ExceptWith(upload.Stations!.Concat(upload.Failed!));
         return open.Missing.Count == 0 ? null : open;
     }
 }

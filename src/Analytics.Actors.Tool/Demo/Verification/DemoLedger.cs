@@ -589,7 +589,7 @@ internal sealed class DemoLedger
         var isFirst = before is null;
         if (isFirst || upload.Revision > before!.Revision)
         {
-            if (BatchCheck.After(upload, before, readMs) is { } open)
+            if (BatchCheck.After(upload, named, before, readMs) is { } open)
             {
                 openBatches[key] = open;
             }
@@ -611,7 +611,8 @@ internal sealed class DemoLedger
         var startMs = record.AckMs;
         var isBurst = record.Expectation.IsBurst;
         // Stations without a result may also be listed as missing. Only a batch that lasted until its deadline has timed out.
-        if (upload.Revision > 1 || (upload.Missing!.Count > 0 && readMs - startMs >= module.Configuration.Batch.DeadlineMs))
+        var hasMissing = (upload.MissingCount ?? upload.Missing!.Count) > 0;
+        if (upload.Revision > 1 || (hasMissing && readMs - startMs >= module.Configuration.Batch.DeadlineMs))
         {
             latency.Deadline.Add(readMs - startMs);
             // If no station was waiting for data, the batch timed out because the cluster was still working on it.

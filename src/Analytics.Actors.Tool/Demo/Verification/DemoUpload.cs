@@ -18,6 +18,9 @@ internal sealed record DemoUpload
     public int? ExpectedCount { get; init; }
     public IReadOnlyList<string>? Failed { get; init; }
     public IReadOnlyList<string>? Missing { get; init; }
+
+    /// <summary>Set if a part of a large upload counts its missing stations instead of listing them.</summary>
+    public int? MissingCount { get; init; }
     public int? Revision { get; init; }
 
     /// <summary>The station of a single result from a module without batches, or null for a batch.</summary>
@@ -55,6 +58,7 @@ internal sealed record DemoUpload
             ExpectedCount = Number(Field("expected_count")),
             Failed = StationsOf(Field("failed")),
             Missing = StationsOf(Field("missing")),
+            MissingCount = Number(Field("missing_count")),
             Revision = Number(Field("revision")),
             SingleStation = Text(Field("station_id")),
         }, null);
