@@ -31,9 +31,9 @@ internal static partial class ProblemGroups
                 return $"{Describe([.. alike.Select(item => item.What)], topics)} {many}: {(isSame ? "" : $"{first.What}: ")}{reason}";
             });
 
-    /// <summary>Groups items whose texts differ only in numbers, in order of first occurrence.</summary>
+    /// <summary>Groups items whose texts differ only in durations, which each node measures itself, in order of first occurrence.</summary>
     public static IEnumerable<IReadOnlyList<T>> Group<T>(IEnumerable<T> items, Func<T, string> textOf) =>
-        items.GroupBy(item => WithoutNumbers(textOf(item))).Select(group => (IReadOnlyList<T>)[.. group]);
+        items.GroupBy(item => Durations().Replace(textOf(item), "")).Select(group => (IReadOnlyList<T>)[.. group]);
 
     // Missing ACLs can also affect whole topics or a consumer group.
     private static string Describe(List<string> items, List<string> topics) =>
@@ -53,4 +53,7 @@ internal static partial class ProblemGroups
 
     [GeneratedRegex(@"\d+(\.\d+)?")]
     private static partial Regex Numbers();
+
+    [GeneratedRegex(@"(?<![\w-])\d+(\.\d+)? (ms|s|min|h)\b")]
+    private static partial Regex Durations();
 }

@@ -23,7 +23,13 @@ public class ProblemGroupsTests
     }
 
     [Fact]
-    public void Texts_that_differ_only_in_numbers_are_grouped() =>
+    public void Texts_that_differ_only_in_durations_are_grouped() =>
         ProblemGroups.Group(["waits for 12 s", "is full", "waits for 1.5 s"], text => text).Select(alike => string.Join('|', alike))
         .ShouldBe(["waits for 12 s|waits for 1.5 s", "is full"]);
+
+    [Theory]
+    [InlineData("Module model1 is failing.", "Module model2 is failing.")]
+    [InlineData("A[3] is not being consumed: trimmed", "A[4] is not being consumed: trimmed")]
+    [InlineData("2 stuck calls", "200 stuck calls")]
+    public void Texts_with_other_names_or_counts_stay_apart(string one, string other) => ProblemGroups.Group([one, other], text => text).Count().ShouldBe(2);
 }
