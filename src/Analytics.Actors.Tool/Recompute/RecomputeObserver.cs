@@ -40,6 +40,9 @@ internal sealed class RecomputeObserver(RecomputeRequest request, PastCalls call
     public long Results { get; private set; }
     public long CallsWithoutResult { get; private set; }
 
+    /// <summary>The failed calls of the module and its dependencies. Those before the range count too, because they can change a private state.</summary>
+    public long FailedCalls { get; private set; }
+
     /// <summary>The number of uploads whose batch id differs from the live one.</summary>
     public long Renamed { get; private set; }
 
@@ -66,6 +69,7 @@ internal sealed class RecomputeObserver(RecomputeRequest request, PastCalls call
 
     public void OnEvent(OfflineRunner runner, ShardEvent happened)
     {
+        if (happened is CallEnded { IsFinal: true, Outcome: CallOutcomeKind.Error or CallOutcomeKind.Timeout }) FailedCalls++;
         if (runner.NowMs < request.SinceMs) return;
         if (happened is Uploaded uploaded && uploaded.Topic == request.Module.OutputTopic) Add(uploaded, runner.NowMs);
         if (happened is UploadDivided divided && divided.Module == request.Name) DividedBatch = divided.BatchId;

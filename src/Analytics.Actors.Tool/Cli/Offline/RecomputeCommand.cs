@@ -39,6 +39,10 @@ internal sealed class RecomputeCommand
     {
         Description = "Run the code that the cluster runs, instead of the local files. This needs the right \"deploy\".",
     };
+    private readonly Option<bool> strict = new("--strict")
+    {
+        Description = "If a call of the module or of a dependency fails, write nothing and exit with code 1.",
+    };
     private readonly Option<bool> yes = ApiView.YesOption();
     private readonly CliContext context;
     private readonly KafkaTargetOptions kafka;
@@ -50,7 +54,7 @@ internal sealed class RecomputeCommand
         times.Since.Required = true;
         command = new Command("recompute", "Compute a module's past results again with the current code, each from the windows as they were then.")
         {
-            module, times.Since, times.Until, station, deployed, file, publish, withHandler, yes,
+            module, times.Since, times.Until, station, deployed, file, publish, withHandler, strict, yes,
         };
         kafka = new KafkaTargetOptions(command);
     }
@@ -109,6 +113,12 @@ internal sealed class RecomputeCommand
         {
             throw new BadArgumentsException($"--with-handler: Batch {Tables.Visible(large)} is too large to pass to the handler as a whole. "
                 + "Nothing was written. Choose a range without that batch.");
+        }
+
+        if (parse.GetValue(strict) && run.FailedCalls > 0)
+        {
+            await error.WriteLineAsync($"--strict: {Count(run.FailedCalls, "call")} failed. Nothing was written.").ConfigureAwait(false);
+            return CommandRoot.Failed;
         }
 
         var computed = $"{Count(run.Results, "result")} of {request.Name} in {Count(uploads.Count, "upload")}";

@@ -57,6 +57,22 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
 
     public async Task DisposeAsync() => await cluster.DisposeAsync();
 
+    [Theory]
+    [InlineData("scale")]
+    [InlineData("chained")]
+    public async Task A_failed_call_of_the_module_or_a_dependency_fails_a_strict_run(string module)
+    {
+        string[] words = ["recompute", "--module", module, "--since", Time(0), "--out", "-"];
+        (await cluster.RunAsync([.. words, "--strict"])).Code.ShouldBe(0);
+        await File.AppendAllTextAsync(cluster.PathOf("modules/sample.py"), "\ndef scale(station_id, data): return {'kw': 1 / (data['kw'] - 2)}\n");
+
+        var strict = await cluster.RunAsync([.. words, "--strict"]);
+
+        (strict.Code, strict.Output).ShouldBe((1, ""));
+        strict.Error.ShouldContain("--strict: 1 call failed. Nothing was written.");
+        (await cluster.RunAsync(words)).Code.ShouldBe(0);
+    }
+
     [Fact]
     [Trait("Tier", "Gate")]
     public async Task Published_uploads_keep_their_batch_and_a_repeat_publishes_only_changes()
