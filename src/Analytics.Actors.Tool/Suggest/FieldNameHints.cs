@@ -83,6 +83,8 @@ internal static partial class FieldNameHints
         var words = Words(Last(path));
         bool Has(params string[] any) => words.Exists(any.Contains);
         if (words[^1] is "num" or "count") return null;
+        // In such a name, a unit word is only a part of the unit.
+        if (Has("price", "cost", "fee", "tariff", "per", "factor", "ratio")) return null;
         if (Has("soc", "soh", "percent", "percentage")) return max <= 1 ? "probably a fraction from 0 to 1" : "%";
         if (Has("kwh", "wh", "mwh")) return Has("kwh") ? "kWh" : Has("wh") ? "Wh" : "MWh";
         if (Has("energy", "electricity")) return max > 10_000_000 ? "probably Wh" : "kWh";

@@ -146,6 +146,15 @@ public class SuggestedTelemetryTests
     [InlineData("totalMWh", "MWh")]
     public void A_unit_in_the_name_wins_over_the_size(string name, string unit) => FieldNameHints.Unit(name, 50_000_000).ShouldBe(unit);
 
+    [Theory]
+    [InlineData("pricePerKw")]
+    [InlineData("cost_per_kwh")]
+    [InlineData("kwhPrice")]
+    [InlineData("currentPrice")]
+    [InlineData("loadFactor")]
+    [InlineData("kwhPerKm")]
+    public void A_price_or_a_ratio_does_not_have_the_unit_in_its_name(string name) => FieldNameHints.Unit(name, 0.5).ShouldBeNull();
+
     [Fact]
     public void A_name_that_is_taken_is_replaced_and_reported()
     {
