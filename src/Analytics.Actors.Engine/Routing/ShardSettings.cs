@@ -75,6 +75,7 @@ internal sealed record ShardSettings
 
     /// <summary>
     /// Returns the number of running calls with which one shard keeps a module busy. If null, a shard reads a backlog until it reaches its limits.
+    /// It is also the number of calls that a shard repeats at a time after a crash.
     /// </summary>
     public Func<ModuleConfiguration, int>? BusyCallsOf { get; init; }
 

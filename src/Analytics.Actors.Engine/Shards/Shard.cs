@@ -84,6 +84,7 @@ internal sealed class Shard
         Handlers = new BatchHandlers(settings, Outputs, Calls);
         // Each object calls only objects that were created before it: arrivals call stations, stations call batches, and batches call handlers.
         Batches = new BatchRegister(settings, Outputs, Handlers, DedupOffsets, deduplicator.BatchLog, cursors.IsAhead);
+        // The only exception is a lost revision, which a handler reports to its batch.
         Handlers.OnRevisionLost = Batches.ResultsLost;
         Refusals = new RefusedOutputs(Outputs, Batches, Handlers);
         backlog = new ShardBacklog(settings, Outputs, Calls, Handlers, Batches, cursors);
@@ -427,6 +428,18 @@ internal sealed class Shard
     {
         IsBusy = true;
         if (Calls.StartIsolated(nowMs) is Station station) stations.Track(station);
+        IsBusy = false;
+    }
+
+    /// <summary>Starts as many of the calls that a crash has interrupted as their limit allows.</summary>
+    internal void StartRepeatedCalls(long nowMs)
+    {
+        IsBusy = true;
+        while (Calls.StartRepeat(nowMs) is { } owner)
+        {
+            if (owner is Station station) stations.Track(station);
+        }
+
         IsBusy = false;
     }
 

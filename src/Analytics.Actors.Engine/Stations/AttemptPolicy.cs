@@ -14,10 +14,11 @@ internal static class AttemptPolicy
     public static string? CrashFailureOf(ModuleConfiguration module, Trigger trigger) =>
         trigger.Crashes > CrashesBeforeIsolation(module) ? $"the process terminated {trigger.Crashes} times during this call" : null;
 
-    /// <summary>Returns true if the next attempt must run alone and has to wait for its turn. The register then starts the call later.</summary>
-    public static bool TryAwaitIsolation(CallRegister register, ModuleConfiguration module, Trigger trigger)
+    /// <summary>Returns true if the next attempt follows a crash and has to wait for its turn. The register then starts the call later.</summary>
+    public static bool TryAwaitTurn(CallRegister register, ModuleConfiguration module, Trigger trigger)
     {
-        if (!MustRunAlone(module, trigger) || register.MayRunIsolated(trigger)) return false;
+        if (trigger.Crashes == 0 || register.MayRunIsolated(trigger)) return false;
+        if (!MustRunAlone(module, trigger)) return register.TryQueueRepeat(module, trigger);
         register.AwaitIsolation(trigger);
         return true;
     }

@@ -4,6 +4,7 @@ using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Outputs;
+using Analytics.Actors.Engine.Stations.Recovery;
 
 namespace Analytics.Actors.Engine.Stations;
 
@@ -33,6 +34,8 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
     // Triggers with this id or a higher one need no write-ahead attempt, unless they belong to an event-time window.
     private long firstTrusted = writeAheadCheckpoints > 0 ? long.MaxValue : 0;
     private long committed;
+
+    private readonly RepeatedCalls repeats = new(busyCallsOf);
 
     // The triggers whose last attempt waits for isolation, and the trigger that may run alone now.
     private readonly Queue<Trigger> suspects = new();
@@ -169,9 +172,31 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
 
     public bool IsIsolated(CallId call) => call.Trigger == isolated?.Id;
 
+    /// <inheritdoc cref="RepeatedCalls.TryQueue"/>
+    public bool TryQueueRepeat(ModuleConfiguration module, Trigger trigger)
+    {
+        trigger.AwaitsTurn = repeats.TryQueue(module, trigger);
+        return trigger.AwaitsTurn;
+    }
+
+    /// <summary>Starts a queued repeat for which there is room, and returns its owner; null if there is none.</summary>
+    public ICallOwner? StartRepeat(long nowMs)
+    {
+        while (repeats.TakeNext() is { } next)
+        {
+            // Pausing or forgetting a station cancels its calls.
+            if (!pending.TryGetValue(next.Id, out var call)) continue;
+            next.AwaitsTurn = false;
+            call.Owner.StartWaitingCall(nowMs);
+            return call.Owner;
+        }
+
+        return null;
+    }
+
     public void AwaitIsolation(Trigger trigger)
     {
-        trigger.AwaitsIsolation = true;
+        trigger.AwaitsTurn = true;
         suspects.Enqueue(trigger);
     }
 
@@ -179,9 +204,9 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
     public ICallOwner StartIsolated(long nowMs)
     {
         isolated = suspects.Dequeue();
-        isolated.AwaitsIsolation = false;
+        isolated.AwaitsTurn = false;
         var owner = pending[isolated.Id].Owner;
-        owner.StartIsolatedCall(nowMs);
+        owner.StartWaitingCall(nowMs);
         // The call of a suspended module asks for isolation again.
         if (!IsIsolating) isolated = null;
         return owner;
@@ -199,6 +224,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
         var call = CallOf(module, trigger, input, owner);
         (trigger.RunningIn = RunningOf(module)).Began(trigger.BeganMs);
         RunningCount++;
+        if (trigger.Crashes > 0) repeats.Began(module, trigger);
         HasUnsavedProgress = true;
         if (trigger.Id < firstTrusted || trigger.Crashes > 0 || (IsWriteAhead && trigger.Span is not null)) withheld.Add(call);
         else outputs.Calls.Add(call);
@@ -325,6 +351,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
         if (trigger?.RunningIn is not { } calls) return;
         calls.Count--;
         RunningCount--;
+        repeats.Stopped(trigger);
         trigger.RunningIn = null;
     }
 

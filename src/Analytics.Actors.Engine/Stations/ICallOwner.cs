@@ -17,8 +17,8 @@ internal interface ICallOwner
     /// <summary>Signals that the code of a timed-out call has returned.</summary>
     void CallReleased(string module, long nowMs);
 
-    /// <summary>Starts the call that has waited to run alone.</summary>
-    void StartIsolatedCall(long nowMs);
+    /// <summary>Starts a call whose turn has come. See <see cref="Trigger.AwaitsTurn"/>.</summary>
+    void StartWaitingCall(long nowMs);
 
     /// <inheritdoc cref="ModuleCall.HasWorked"/>
     bool HasWorked(string module);

@@ -216,7 +216,7 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
         Calls.Start(this, nowMs);
     }
 
-    public void StartIsolatedCall(long nowMs) => Calls.Start(this, nowMs);
+    public void StartWaitingCall(long nowMs) => Calls.Start(this, nowMs);
 
     public bool HasWorked(string module) =>
         Calls.Of(module).HasFailed is { } hasFailed ? !hasFailed : Entry.WasLoaded && context.Calls.Modules.Worked.Contains(module);

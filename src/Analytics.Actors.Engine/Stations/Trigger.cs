@@ -89,8 +89,8 @@ internal sealed class Trigger(long id, string module)
     /// <summary>The number of attempts during which the process of an earlier owner crashed.</summary>
     public int Crashes { get; set; }
 
-    /// <summary>True if the last attempt waits until no other call runs on the node.</summary>
-    public bool AwaitsIsolation { get; set; }
+    /// <summary>True if an attempt after a crash waits for other repeated calls, or until no other call runs on the node.</summary>
+    public bool AwaitsTurn { get; set; }
 
     /// <inheritdoc cref="ModuleCall.IsRepeat"/>
     public bool IsRepeat { get; set; }
