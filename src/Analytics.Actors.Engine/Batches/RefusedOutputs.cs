@@ -16,7 +16,7 @@ namespace Analytics.Actors.Engine.Batches;
 /// lowered, or if an ACL hides that limit.
 /// </summary>
 /// <remarks>Invariant: the revisions of a batch reach Kafka in order, and none says that the batch is complete after an earlier one was lost. The outbox can
-/// only append. If a rejected upload has a later revision behind it, all entries behind it are therefore withdrawn and queued again.</remarks>
+/// only append. If a later revision behind a rejected upload must change, all entries behind that upload are withdrawn and queued again.</remarks>
 internal sealed class RefusedOutputs(ShardOutputs outputs, BatchRegister batches, IBatchHandlers handlers)
 {
     private const string OutputRefused = "output-refused";
@@ -36,13 +36,14 @@ internal sealed class RefusedOutputs(ShardOutputs outputs, BatchRegister batches
             return;
         }
 
-        var later = HasLaterRevision(upload, destination) ? Withdraw(destination, sequence) : [];
+        var laterRevisions = LaterRevisions(upload, destination);
         if (isTooLarge && DividerOf(upload) is { } divider && (divider.CanShrink || divider.ResultCount > 0))
         {
-            Divide(upload, divider, later, nowMs);
+            Divide(upload, divider, laterRevisions.Count > 0 ? Withdraw(destination, sequence) : [], nowMs);
             return;
         }
 
+        var later = laterRevisions.Exists(revision => revision.IsComplete) ? Withdraw(destination, sequence) : [];
         if (isTooLarge) Reject(entry, DeadLetter.PayloadRefused, Wrap(upload), why, nowMs);
         else Reject(entry, OutputRefused, entry.Value, why, nowMs);
         ContinueWithout(upload, later);
@@ -75,8 +76,12 @@ internal sealed class RefusedOutputs(ShardOutputs outputs, BatchRegister batches
         return revision.IsRecomputed == upload.Revision.IsRecomputed && revision.Number > upload.Revision.Number;
     }
 
-    private bool HasLaterRevision(BatchUpload upload, TopicPartition destination) =>
-        outputs.Outbox.PendingFor(destination.Equals).Any(entry => IsLaterRevision(entry, upload));
+    private List<BatchRevision> LaterRevisions(BatchUpload upload, TopicPartition destination) =>
+    [
+        .. from entry in outputs.Outbox.PendingFor(destination.Equals)
+           where IsLaterRevision(entry, upload)
+           select BatchUpload.Of(entry)!.Value.Revision,
+    ];
 
     private List<OutboxEntry> Withdraw(TopicPartition destination, long refusedSequence)
     {

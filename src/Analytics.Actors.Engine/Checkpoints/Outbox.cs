@@ -180,10 +180,11 @@ internal sealed class Outbox
     public IReadOnlyList<OutboxAcknowledgement> AllAcknowledged() =>
     [
         .. channels.OrderBy(channel => channel.Key)
-            .Select(channel => new OutboxAcknowledgement(
-                channel.Key, held.Find(one => one.Destination == channel.Key)?.RefusedSequence - 1 ?? channel.Value.AcknowledgedUpTo))
+            .Select(channel => new OutboxAcknowledgement(channel.Key, LastBeforeRefusal(channel.Key) ?? channel.Value.AcknowledgedUpTo))
             .Where(acknowledged => acknowledged.UpToSequence >= 0),
     ];
+
+    private long? LastBeforeRefusal(TopicPartition destination) => held.Find(one => one.Destination == destination)?.RefusedSequence - 1;
 
     /// <summary>Returns the destinations that were released since the last call, each with the last entry that has left the outbox.</summary>
     public IReadOnlyList<OutboxAcknowledgement> TakeReleased()

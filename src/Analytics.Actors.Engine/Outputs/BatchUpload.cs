@@ -1,5 +1,6 @@
 using System.Globalization;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Engine.Checkpoints;
 
@@ -47,8 +48,10 @@ internal readonly record struct BatchUpload(string Topic, string BatchId, byte[]
             outputs.Reject(DeadLetter.Of(new SourcePartition(Topic, 0, 0), -1, 0, station, reason, result, nowMs));
         }
 
-        // A batch without a result has no upload.
-        if (divider.ResultCount == 0 && Revision is { Number: 1, IsComplete: true }) return (null, 0);
+        // A batch without a result has no upload. A window may get a result later, however, and its failed stations are reported only once.
+        var isWindow = outputs.Settings.Pipeline.Modules.GetValueOrDefault(divider.Module)?.Batch.Kind == BatchKind.Window;
+        var isOnlyRevision = Revision is { Number: 1, IsComplete: true } && !isWindow;
+        if (divider.ResultCount == 0 && isOnlyRevision) return (null, 0);
         var partBytes = outputs.RefusedSizes.PartBytesMax(Topic, outputs.Settings.UncompressedBytesMax(Topic), nowMs);
         var parts = divider.Divide(partBytes - overhead, Revision.Number);
         Origin? first = null;

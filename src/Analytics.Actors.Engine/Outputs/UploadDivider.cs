@@ -132,7 +132,8 @@ internal sealed class UploadDivider
         var results = own.FindAll(item => item.Result is not null);
         using var json = new PooledBuffer();
         json.Add("{"u8);
-        foreach (var (index, field) in upload.EnumerateObject().Where(field => field.Name != "missing_count").Index())
+        // The field "complete" would be wrong in all parts but the last.
+        foreach (var (index, field) in upload.EnumerateObject().Where(field => field.Name is not ("missing_count" or "complete")).Index())
         {
             json.Separate(index).AddString(field.Name).Add(":"u8);
             switch (field.Name)

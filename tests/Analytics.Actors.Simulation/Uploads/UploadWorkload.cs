@@ -39,7 +39,7 @@ internal static class UploadWorkload
         var (world, scenario) = (cluster.World, cluster.Scenario);
         for (var number = 0; number < Math.Min(scenario.Records, 30); number++)
         {
-            var stations = Enumerable.Range(0, world.Random.Next(2, scenario.Stations + 1));
+            var stations = Enumerable.Range(number % 3, world.Random.Next(1, scenario.Stations + 1));
             var items = JsonSerializer.SerializeToUtf8Bytes(stations.Select(station => new
             {
                 stationId = $"S{station}", value = $"v{number}" + new string('x', world.Random.GetItems(PaddingBytes, 1)[0]),

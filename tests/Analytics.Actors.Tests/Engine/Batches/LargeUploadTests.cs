@@ -137,6 +137,22 @@ public class LargeUploadTests
     }
 
     [Theory]
+    [InlineData("topic")]
+    [InlineData("unknown")]
+    public void A_window_whose_only_result_is_too_large_reports_it_before_its_next_revision(string limit)
+    {
+        var node = Start(limit, """ "batch": { "kind": "window", "length": "1h", "deadline": "1s" }""").Module("m", call => Sized((int)call.Input["value"]!));
+        node.Produce(Meters, Values(50_000, "S1"));
+        node.Advance(2_000);
+
+        node.Produce(Meters, Values(1, "S2"));
+        node.Advance(2_000);
+
+        Headers(node).ShouldBe(["1 true", "2 true"]);
+        BatchTests.Texts(node.Uploads("m")[0]["failed"]).ShouldBe(["S1"]);
+    }
+
+    [Theory]
     [InlineData("topic", false)]
     [InlineData("compressed", false)]
     [InlineData("compressed", true)]
