@@ -49,7 +49,8 @@ internal static class DeadLetterReplay
         "late-answer" => "It contains a module result that arrived after its batch had closed.",
         DeadLetter.CallFailed => "An earlier release wrote it for a failed module call, without the input. Use analytics recompute --deployed.",
         DeadLetter.UploadTooLarge =>
-            "It contains a result that exceeds maxRecordBytes or the max.message.bytes of its topic. Raise the limit, and use analytics recompute --deployed.",
+            "It contains a result that exceeds maxRecordBytes or the max.message.bytes of its topic. "
+            + "Return a smaller result or raise the topic's limit, and use analytics recompute --deployed.",
         "bad-envelope" or "bad-replay" =>
             "It contains a record of an internal topic that was written by another application or for another store.",
         _ => "It is informational only.",

@@ -27,7 +27,7 @@ internal sealed class OutcomeRouter(ShardSettings settings, ShardOutputs outputs
 
     /// <summary>Returns true if no record can carry the result.</summary>
     public bool IsTooLarge(ReadOnlyMemory<byte> result) =>
-        result.Length > settings.EnvelopeBytesMax && result.Length > settings.RecordBytesMax - 4096;
+        result.Length > settings.EnvelopeBytesMax && RecordSize.OfOutcome(result.Length) > settings.RecordBytesMax;
 
     /// <summary>Delivers one outcome to its batch. A result that is too large to send becomes an error and a dead letter.</summary>
     public void Route(
@@ -38,7 +38,8 @@ internal sealed class OutcomeRouter(ShardSettings settings, ShardOutputs outputs
         if (IsTooLarge(result))
         {
             outcome = Outcome.Error;
-            var excess = $"is {result.Length} bytes, which exceeds the limit of {settings.RecordBytesMax - 4096} bytes (maxRecordBytes)";
+            var bytesMax = settings.RecordBytesMax - RecordSize.OfOutcome(0);
+            var excess = $"is {result.Length} bytes, which exceeds the limit of {bytesMax} bytes (maxRecordBytes less the size of a message's envelope)";
             reason = $"the result {excess}";
             var rejection = new Rejection(
                 DeadLetter.UploadTooLarge, $"{DeadLetter.ResultOf(module)}for batch {pending.BatchId} {excess}. Return a smaller result.");

@@ -1,4 +1,5 @@
 using System.Text;
+using Analytics.Actors.Engine.Routing;
 
 namespace Analytics.Actors.Engine.Outputs;
 
@@ -17,6 +18,9 @@ internal static class RecordSize
     // The longest values: STORE.SHARD.PARTITION.SEQUENCE, two kinds of number, and a W3C trace context.
     private const int OriginBytes = 48, RevisionBytes = 10, PipelineVersionBytes = 19, TraceParentBytes = 55;
 
+    // The fields of an upload around its results, with the longest module name.
+    private const int UploadFieldBytes = 512;
+
     private static readonly int CommonBytes = FramingBytes + OfHeader(Header.Origin, OriginBytes) + OfHeader(Header.Revision, RevisionBytes)
         + OfHeader(Header.Complete, "false".Length) + OfHeader(Header.PipelineVersion, PipelineVersionBytes) + OfHeader(Header.Recomputed, "true".Length);
 
@@ -29,6 +33,16 @@ internal static class RecordSize
         var traceBytes = isTraced ? OfHeader(Header.TraceParent, TraceParentBytes) + OfHeader(Header.TraceState, Header.TraceStateLengthMax) : 0;
         return CommonBytes + valueBytes + Utf8Bytes(key) + OfHeader(Header.ResultId, Utf8Bytes(id)) + OfHeader(Header.Version, Utf8Bytes(version)) + traceBytes;
     }
+
+    /// <summary>Returns an upper bound for an upload that has only this result.</summary>
+    public static int OfResult(int resultBytes, string station, string id, string? version)
+    {
+        var valueBytes = UploadFieldBytes + resultBytes + Utf8Bytes(station) + Utf8Bytes(id) + Utf8Bytes(version);
+        return Of(valueBytes, id, id, version);
+    }
+
+    /// <summary>Returns an upper bound for the internal message that carries a result to the shard of its batch.</summary>
+    public static int OfOutcome(int resultBytes) => resultBytes + RecordRouting.EnvelopeBytes;
 
     /// <summary>Returns the bytes that one more header adds.</summary>
     public static int OfHeader(string name, int valueBytes) => HeaderLengthBytes + name.Length + valueBytes;

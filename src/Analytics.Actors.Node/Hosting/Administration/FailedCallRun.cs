@@ -187,7 +187,7 @@ internal sealed class FailedCallRun(DeadLetterRequest request, ReplayShard shard
     {
         if (outcome is { Kind: CallOutcomeKind.Nothing, Reason: CallOutcome.NoCode })
             outcome = outcome with { Kind = CallOutcomeKind.Error, Reason = "the module has no code" };
-        var recordBytes = RecordSize.Of(outcome.Json.Length, call.DeadLetter.Station, call.DeadLetter.Call!.Batch, outcome.Version);
+        var recordBytes = RecordSize.OfResult(outcome.Json.Length, call.DeadLetter.Station, call.DeadLetter.Call!.Batch, outcome.Version);
         if (module.Handler is null && recordBytes > shard.Settings.UploadBytesMax(module.OutputTopic))
             outcome = new(CallOutcomeKind.Error, default, $"the result is {outcome.Json.Length} bytes, and fits into no record of {module.OutputTopic}");
         if (!outcome.IsSuccess) Refuse(call.DeadLetter.Id!.Value, $"Module {module.Name} has failed again: {SuspensionLog.Shorten(outcome.Reason)}");

@@ -166,7 +166,7 @@ internal sealed class RehearsedVersion : IRehearsedVersion, IAsyncDisposable
         for (var attempt = 1; ; attempt++)
         {
             var outcome = await AttemptAsync(new ModuleCall(default, module, input) { Order = CallOrder.Replay }, cancellation).ConfigureAwait(false);
-            if (RecordSize.Of(outcome.Json.Length, input.Station, "", outcome.Version) > node.Options.MaxRecordBytes)
+            if (RecordSize.OfOutcome(outcome.Json.Length) > node.Options.MaxRecordBytes)
                 return new CallOutcome(CallOutcomeKind.Error, default, $"the result is {outcome.Json.Length} bytes, which exceeds maxRecordBytes");
             if (!AttemptPolicy.IsRetried(module, attempt, outcome)) return outcome;
             var delayMs = delaysRetries ? Math.Min(RetryDelayMaxMs, AttemptPolicy.RetryDelayMs(module, attempt, Random.Shared.NextDouble())) : 0;
