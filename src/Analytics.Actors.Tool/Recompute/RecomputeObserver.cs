@@ -31,11 +31,17 @@ internal sealed class RecomputeObserver(RecomputeRequest request, PastCalls call
     // The number of uploads that each station has had at its latest time.
     private readonly Dictionary<string, (long TimeMs, int Count)> latest = new(StringComparer.Ordinal);
 
+    // The batches whose first revision is in the range. Only these can be complete.
+    private readonly HashSet<string> begun = new(StringComparer.Ordinal);
+
     // The number of revisions that the division of earlier uploads has added to each batch.
     private readonly Dictionary<string, int> addedRevisions = new(StringComparer.Ordinal);
 
     /// <summary>A batch that exceeds the largest record of an offline run, or null. It cannot be passed to a handler as a whole.</summary>
     public string? DividedBatch { get; private set; }
+
+    /// <summary>The uploads that exceed the size limit although they have only one result.</summary>
+    public long OversizedUploads { get; private set; }
 
     public long Results { get; private set; }
     public long CallsWithoutResult { get; private set; }
@@ -98,9 +104,11 @@ internal sealed class RecomputeObserver(RecomputeRequest request, PastCalls call
 
         var json = upload.Write(new UploadChanges(request.Station, renamed, request.PipelineVersion));
         var lacksStations = request.Station is not null && (upload.Revision > 1 || upload.Outcomes().Skip(1).Any());
-        var isComplete = uploaded.Revision is { IsComplete: true } && !lacksStations;
         var spooledId = renamed ?? upload.BatchHeader ?? TimeId(upload.Key, nowMs);
+        if (uploaded.Revision is { Number: 1 }) begun.Add(spooledId);
+        var isComplete = uploaded.Revision is { IsComplete: true } && begun.Contains(spooledId) && !lacksStations;
         var parts = Divide(spooledId, json, upload);
+        OversizedUploads += parts.Count(part => RecordSize.Of(part.Length, spooledId, spooledId, upload.Version) > request.UploadBytesMax);
         foreach (var part in parts) uploads.Add(new SpooledUpload(spooledId, part, isComplete && part == parts[^1]));
         Results += request.Station is null ? upload.ResultCount : Math.Min(1, upload.ResultCount);
     }

@@ -41,7 +41,7 @@ internal sealed class RecomputeCommand
     };
     private readonly Option<bool> strict = new("--strict")
     {
-        Description = "If a call of the module or of a dependency fails, write nothing and exit with code 1.",
+        Description = "If a call of the module or of a dependency fails, or a result is too large to publish, write nothing and exit with code 1.",
     };
     private readonly Option<bool> yes = ApiView.YesOption();
     private readonly CliContext context;
@@ -115,9 +115,9 @@ internal sealed class RecomputeCommand
                 + "Nothing was written. Choose a range without that batch.");
         }
 
-        if (parse.GetValue(strict) && run.FailedCalls > 0)
+        if (parse.GetValue(strict) && FailureOf(run) is { } failure)
         {
-            await error.WriteLineAsync($"--strict: {Count(run.FailedCalls, "call")} failed. Nothing was written.").ConfigureAwait(false);
+            await error.WriteLineAsync($"--strict: {failure}. Nothing was written.").ConfigureAwait(false);
             return CommandRoot.Failed;
         }
 
@@ -140,6 +140,13 @@ internal sealed class RecomputeCommand
     }
 
     // After a rollback, the local folder still has the rejected code.
+    private static string? FailureOf(RecomputeObserver run) => run switch
+    {
+        { FailedCalls: > 0 } => $"{Count(run.FailedCalls, "call")} failed",
+        { OversizedUploads: > 0 } => $"The output topic's size limit is too low for {Count(run.OversizedUploads, "result")}",
+        _ => null,
+    };
+
     private static async Task<Dictionary<string, string>> DeployedVersionsAsync(KafkaTarget target, bool isRequired, CancellationToken cancellation)
     {
         if (target.Node is not { } node || (!isRequired

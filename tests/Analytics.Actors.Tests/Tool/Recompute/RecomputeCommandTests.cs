@@ -74,6 +74,18 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_result_that_is_too_large_stops_a_strict_run_before_it_publishes()
+    {
+        const string Code = "\ndef scale(station_id, data): return {'text': 'x' * (2_000_000 if data['kw'] == 2 else 1)}\n";
+        await File.AppendAllTextAsync(cluster.PathOf("modules/sample.py"), Code);
+
+        var strict = await cluster.RunAsync("recompute", "--module", "scale", "--since", Time(0), "--publish", "--yes", "--strict");
+
+        strict.Error.ShouldContain("too low for 1 result. Nothing was written.");
+        (await cluster.OutputsAsync("scale")).ShouldBeEmpty();
+    }
+
+    [Fact]
     [Trait("Tier", "Gate")]
     public async Task Published_uploads_keep_their_batch_and_a_repeat_publishes_only_changes()
     {
