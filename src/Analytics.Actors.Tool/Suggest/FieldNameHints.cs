@@ -84,7 +84,7 @@ internal static partial class FieldNameHints
         bool Has(params string[] any) => words.Exists(any.Contains);
         if (words[^1] is "num" or "count") return null;
         // In such a name, a unit word is only a part of the unit.
-        if (Has("price", "cost", "fee", "tariff", "per", "factor", "ratio")) return null;
+        if (IsPriceOrRatio(path)) return null;
         if (Has("soc", "soh", "percent", "percentage")) return max <= 1 ? "probably a fraction from 0 to 1" : "%";
         if (Has("kwh", "wh", "mwh")) return Has("kwh") ? "kWh" : Has("wh") ? "Wh" : "MWh";
         if (Has("energy", "electricity")) return max > 10_000_000 ? "probably Wh" : "kWh";
@@ -95,6 +95,15 @@ internal static partial class FieldNameHints
         if (Has("current", "ampere", "amp")) return max > 5_000 ? "probably mA" : "A";
         if (Has("temperature", "temp")) return max > 200 ? "too large for °C" : "°C";
         return null;
+    }
+
+    /// <summary>Returns true for names such as <c>pricePerKw</c> and <c>kwhPerKm</c>, but not for <c>powerPerGun</c>.</summary>
+    public static bool IsPriceOrRatio(string path)
+    {
+        var words = Words(Last(path));
+        var divisor = words.SkipWhile(word => word != "per").ElementAtOrDefault(1);
+        var isRatio = divisor is not (null or "gun" or "connector" or "evse" or "port" or "phase" or "charger" or "station" or "session");
+        return isRatio || words.Exists(word => word is "price" or "cost" or "fee" or "tariff" or "factor" or "ratio");
     }
 
     public static string Last(string path) => path[(path.LastIndexOf('.') + 1)..];

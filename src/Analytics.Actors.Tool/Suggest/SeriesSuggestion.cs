@@ -225,6 +225,7 @@ internal sealed class SeriesSuggestion(Readings readings)
 
     // Sequence numbers grow by a constant step.
     private bool IsUnnamedCounter(FieldProfile number) => !ChargingHints.IsBookkeeping(number.Path) && FieldNameHints.Unit(number.Path, number.Max) is null
+        && !FieldNameHints.IsPriceOrRatio(number.Path)
         && CountSteps(number) is { Rises: >= 8 } steps && steps.Rises > 5 * steps.Falls && steps.SmallFalls == 0
         && Readings.Steps(readings.Tracks, number).DistinctBy(step => step.To - step.From).Count() > 1;
 }

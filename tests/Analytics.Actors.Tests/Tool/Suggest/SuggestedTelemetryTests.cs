@@ -156,6 +156,20 @@ public class SuggestedTelemetryTests
     public void A_price_or_a_ratio_does_not_have_the_unit_in_its_name(string name) => FieldNameHints.Unit(name, 0.5).ShouldBeNull();
 
     [Fact]
+    public void A_power_per_gun_keeps_its_unit() => FieldNameHints.Unit("powerPerGun", 50_000).ShouldStartWith("probably W");
+
+    [Theory]
+    [InlineData("reading", true)]
+    [InlineData("electricityFee", false)]
+    [InlineData("tariff", false)]
+    public void A_rising_amount_of_money_is_no_energy_counter(string name, bool isCounter)
+    {
+        var records = from step in Enumerable.Range(0, 37) select Record($$"""{"site":"S1","gun":1,"ts":@ms,"{{name}}":{{step * step}}}""", step * 5, 1);
+
+        SuggestedTopic.Of("T", [.. records], LocalClock.Utc).Names.Contains(ShippedNames.Power).ShouldBe(isCounter);
+    }
+
+    [Fact]
     public void A_name_that_is_taken_is_replaced_and_reported()
     {
         var suggested = SuggestedTopic.Of(
