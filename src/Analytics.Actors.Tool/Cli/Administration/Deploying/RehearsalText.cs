@@ -103,7 +103,8 @@ internal static class RehearsalText
         Difference.Blank => "null, zero or empty",
         Difference.Larger => "at least 10 times as large",
         Difference.Sign => "the opposite sign",
-        _ => "at most a tenth",
+        Difference.Smaller => "at most a tenth",
+        var unknown => Tables.Visible(unknown),
     } + $" for {Stations(difference.Stations)}");
 
     private static string Labeled(DifferenceCount difference, string text) =>
