@@ -446,13 +446,26 @@ internal sealed class StationDiagnosis
     }
 
     // The station's shard does not learn that a result was too large or too late for its upload.
-    private StoredDeadLetter? FindLostResult(ModuleConfiguration module, RecentOutcome? last) => facts.DeadLetters.FirstOrDefault(stored =>
+    private StoredDeadLetter? FindLostResult(ModuleConfiguration module)
     {
-        var deadLetter = stored.DeadLetter;
-        if (deadLetter.Form != RejectedForm.Internal || deadLetter.TimeMs < last?.AtMs) return false;
-        var isOfOutputTopic = deadLetter.Source.Topic == module.OutputTopic;
-        return isOfOutputTopic || deadLetter.Reason.Detail.StartsWith(DeadLetter.ResultOf(module.Name), StringComparison.Ordinal);
-    });
+        var latestCallMs = LatestCallMs(module);
+        return facts.DeadLetters.FirstOrDefault(stored => stored.DeadLetter.TimeMs >= latestCallMs && IsResultOf(module, stored.DeadLetter));
+    }
+
+    // After a restart, the newest input stands for the call.
+    private long LatestCallMs(ModuleConfiguration module)
+    {
+        if (station.LastOutcomes().TryGetValue(module.Name, out var call)) return call.AtMs;
+        var inputs = module.Topics.Where(topic => pipeline.Triggers(topic, module)).Select(topic => windows.GetValueOrDefault(topic));
+        return inputs.Max(window => window?.ArrivedMs ?? window?.NewestMs) ?? long.MaxValue;
+    }
+
+    private static bool IsResultOf(ModuleConfiguration module, DeadLetter deadLetter)
+    {
+        var isUnsentOutput = deadLetter.Source.Topic == module.OutputTopic && deadLetter.Offset < 0;
+        var namesModule = deadLetter.Reason.Detail.StartsWith(DeadLetter.ResultOf(module.Name), StringComparison.Ordinal);
+        return deadLetter.Form == RejectedForm.Internal && (isUnsentOutput || namesModule);
+    }
 
     private ModuleState StateOf(ModuleConfiguration module)
     {
@@ -467,7 +480,7 @@ internal sealed class StationDiagnosis
             return Is(Suspended, $"its calls wait, because module {cause.Module} is suspended", "analytics modules list", cause.Since);
         if (facts.Issues.FirstOrDefault(call => call.Origin == name && call.Kind == StationIssue.Call) is { } failing)
             return Is(Fails, failing.Text, tryIt, failing.At.ToUnixTimeMilliseconds());
-        if (FindLostResult(module, last) is { } lost)
+        if (FindLostResult(module) is { } lost)
             return Is(Fails, $"its latest result became a dead letter: {lost.DeadLetter.Reason}", $"analytics dead-letters show {lost.Id}",
                 lost.DeadLetter.TimeMs);
         if (last is not { Outcome: Outcome.Result }

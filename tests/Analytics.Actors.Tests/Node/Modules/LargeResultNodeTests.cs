@@ -42,6 +42,9 @@ public sealed class LargeResultNodeTests : IAsyncLifetime
         foreach (var module in (string[])["m", "single"]) why.ShouldContain($"Module {module} failed");
         await cluster.SendAsync("METERS", 0, """[{"stationId":"S1","n":1}]""", RecomputeCluster.NowMs);
         await cluster.Node.WaitUntilAsync("the station is OK", async () => (await WhyAsync()).StartsWith("OK", StringComparison.Ordinal));
+        await cluster.Node.DisposeAsync();
+        await cluster.StartNodeAsync(options => options with { MaxRecordBytes = 16_000 });
+        (await WhyAsync()).ShouldNotContain("dead letter:");
     }
 
     [Fact]
