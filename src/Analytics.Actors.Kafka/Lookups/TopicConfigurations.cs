@@ -37,5 +37,6 @@ internal sealed class TopicConfigurations(Dictionary<string, Dictionary<string, 
     /// <summary>Returns the value of an option, or null if it is unknown.</summary>
     public string? Find(string topic, string option) => byTopic.GetValueOrDefault(topic)?.GetValueOrDefault(option)?.Value;
 
-    public bool IsCompacted(string topic) => Find(topic, "cleanup.policy")?.Contains("compact", StringComparison.OrdinalIgnoreCase) == true;
+    /// <summary>Returns null if the topic has not been described.</summary>
+    public bool? IsCompacted(string topic) => Find(topic, "cleanup.policy")?.Contains("compact", StringComparison.OrdinalIgnoreCase);
 }

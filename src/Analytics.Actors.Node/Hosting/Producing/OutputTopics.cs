@@ -121,10 +121,14 @@ internal sealed class OutputTopics(string group, KafkaClientOptions kafka, Clien
         var configurations = await admin.GetConfigurationsAsync(topics).ConfigureAwait(false);
         // Single results have their station as the key, so compaction keeps the latest result of each station.
         var batched = pipeline.Modules.Values.Where(module => module is { Enabled: true, Batch.Kind: not BatchKind.None });
-        List<string> warnings = [.. batched.Where(module => configurations.IsCompacted(module.OutputTopic)).Select(CompactionWarningOf)];
+        List<string> warnings = [.. batched.Where(IsCompacted).Select(CompactionWarningOf)];
         foreach (var warning in warnings.Except(compactionWarnings)) warn(warning);
         compactionWarnings = warnings;
         return configurations.SizeLimits;
+
+        // A failed request does not end a warning.
+        bool IsCompacted(ModuleConfiguration module) =>
+            configurations.IsCompacted(module.OutputTopic) ?? compactionWarnings.Contains(CompactionWarningOf(module));
     }
 
     // Skips the topics that the current version also writes to, because such a missing topic must not block other changes.
