@@ -4,9 +4,11 @@ namespace Analytics.Actors.Storage.PostgreSql;
 
 /// <summary>What a backup and a restore must know about the server.</summary>
 /// <param name="Version">The major version.</param>
-/// <param name="Schema">The schema, if the address names one. The rest of the database then belongs to other applications.</param>
+/// <param name="Schema">The schema of the store.</param>
+/// <param name="IsShared">True if the address names the schema. The rest of the database then belongs to other applications.</param>
+/// <param name="User">The role. A schema with its name becomes the current one as soon as a restore has created it.</param>
 /// <param name="Parameters">The names of the server's configuration parameters.</param>
-internal sealed record BackupServer(int Version, string? Schema, IReadOnlySet<string> Parameters);
+internal sealed record BackupServer(int Version, string Schema, bool IsShared, string User, IReadOnlySet<string> Parameters);
 
 /// <summary>Writes and restores backups with PostgreSQL's client programs, which may be newer than the server.</summary>
 internal sealed class PostgreSqlBackup(PostgreSqlAddress address, BackupServer server, PostgreSqlPrograms programs)
@@ -15,7 +17,7 @@ internal sealed class PostgreSqlBackup(PostgreSqlAddress address, BackupServer s
     public async Task WriteAsync(Stream to, CancellationToken cancellation)
     {
         var path = await programs.FindDumpAsync(address, server.Version, cancellation).ConfigureAwait(false);
-        string[] schema = server.Schema is null ? [] : [$"--schema=\"{server.Schema}\""];
+        string[] schema = server.IsShared ? [$"--schema=\"{server.Schema}\""] : [];
         using var dump = new ClientProcess(path, ["--format=custom", .. schema], address);
         dump.Input.Close();
         await dump.Output.CopyToAsync(to, cancellation).ConfigureAwait(false);
@@ -26,20 +28,23 @@ internal sealed class PostgreSqlBackup(PostgreSqlAddress address, BackupServer s
     /// Lets pg_restore convert the backup to a script, which psql runs. The script has its own BEGIN and COMMIT, so the database stays unchanged
     /// unless both programs reach its end.
     /// </summary>
-    /// <exception cref="StoreRefusedException">A program is missing or has failed, or the backup is of another schema.</exception>
+    /// <exception cref="StoreRefusedException">A program is missing or has failed, or the backup lacks this store's tables.</exception>
     public async Task RestoreAsync(Stream from, CancellationToken cancellation)
     {
         var paths = await programs.FindRestoreAsync(server.Version, cancellation).ConfigureAwait(false);
-        string[] schema = server.Schema is null ? [] : [$"--schema={server.Schema}"];
+        string[] schema = server.IsShared ? [$"--schema={server.Schema}"] : [];
         using var restore = new ClientProcess(
             paths.PgRestore, ["--clean", "--if-exists", "--no-owner", "--single-transaction", "--file=-", .. schema], address);
         _ = SendAsync(from, restore, cancellation);
-        var beginning = await Task.Run(() => RestoreScript.ReadBeginning(restore.Output, server.Parameters), cancellation)
+        var beginning = await Task.Run(() => RestoreScript.ReadBeginning(restore.Output, server), cancellation)
             .WaitAsync(cancellation).ConfigureAwait(false);
         if (beginning is null)
         {
+            await restore.Output.CopyToAsync(Stream.Null, cancellation).ConfigureAwait(false);
             await RequireReadableAsync(restore, cancellation).ConfigureAwait(false);
-            throw NothingToRestore();
+            throw new StoreRefusedException(
+                $"The backup contains no store in the schema \"{server.Schema}\", so {address} is unchanged. "
+                + "Check that the file is a backup of the store, and use the schema from which it was made.");
         }
 
         using var psql = new ClientProcess(paths.Psql, ["--no-psqlrc", "--quiet", "--set=ON_ERROR_STOP=1", "--output=/dev/null", "--file=-"], address);
@@ -84,8 +89,4 @@ internal sealed class PostgreSqlBackup(PostgreSqlAddress address, BackupServer s
                 $"{failure.Message}. A newer pg_dump wrote this backup. Install PostgreSQL's client programs in that version or a later one.");
         }
     }
-
-    private StoreRefusedException NothingToRestore() => new(server.Schema is null
-        ? $"The backup contains no tables, so {address} is unchanged."
-        : $"The backup contains no tables of the schema \"{server.Schema}\", so {address} is unchanged. Use the schema from which the backup was made.");
 }

@@ -9,21 +9,27 @@ namespace Analytics.Actors.Storage.PostgreSql;
 /// </summary>
 internal static partial class RestoreScript
 {
-    /// <summary>Reads up to and including the first line that restores something.</summary>
-    /// <param name="parameters">The parameters that the server has.</param>
-    /// <returns>The lines without the unknown parameters, or null if the script restores nothing.</returns>
-    public static byte[]? ReadBeginning(Stream script, IReadOnlySet<string> parameters)
+    /// <summary>Reads up to and including the line that drops the table "store". The script drops all its tables before it copies any rows.</summary>
+    /// <returns>The lines without the parameters that the server lacks, or null if the script has no store in the server's schema.</returns>
+    public static byte[]? ReadBeginning(Stream script, BackupServer server)
     {
         var kept = new StringBuilder();
-        while (ReadLine(script) is { Length: > 0 } line)
+        while (ReadLine(script) is { Length: > 0 } line && !line.StartsWith("COPY ", StringComparison.Ordinal))
         {
             var setting = Setting().Match(line);
-            var isUnknownSetting = setting.Success && !parameters.Contains(setting.Groups[1].Value);
+            var isUnknownSetting = setting.Success && !server.Parameters.Contains(setting.Groups[1].Value);
             if (!isUnknownSetting) kept.Append(line);
-            if (!Preamble().IsMatch(line)) return Encoding.Latin1.GetBytes(kept.ToString());
+            if (DropsStore(line, server.Schema) || DropsStore(line, server.User)) return Encoding.Latin1.GetBytes(kept.ToString());
         }
 
         return null;
+    }
+
+    private static bool DropsStore(string line, string schema)
+    {
+        var statement = Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(line)).TrimEnd();
+        var quoted = $"\"{schema.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
+        return statement == $"DROP TABLE IF EXISTS {schema}.store;" || statement == $"DROP TABLE IF EXISTS {quoted}.store;";
     }
 
     // Latin-1 maps each byte to one character, so that the text is passed on unchanged.
@@ -41,8 +47,4 @@ internal static partial class RestoreScript
 
     [GeneratedRegex(@"^SET (\w+) = ")]
     private static partial Regex Setting();
-
-    // Empty lines, comments, commands of psql, the limits of the transaction, and settings.
-    [GeneratedRegex(@"^(\s*$|--|\\|BEGIN;|COMMIT;|SET |SELECT pg_catalog\.set_config\()")]
-    private static partial Regex Preamble();
 }

@@ -55,15 +55,17 @@ public sealed class PostgreSqlBackupTests(PostgreSqlServer server) : IDisposable
         await database.ShouldBeUnchangedAsync();
     }
 
-    [Fact]
-    public async Task A_backup_of_another_schema_is_refused()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_backup_of_another_schema_is_refused(bool namesSchema)
     {
         var other = await BackedUpDatabase.CreateAsync(server.NewSchema(), PostgreSqlServer.Binaries);
-        var database = await BackedUpDatabase.CreateAsync(server.NewSchema(), PostgreSqlServer.Binaries);
+        var database = await BackedUpDatabase.CreateAsync(namesSchema ? server.NewSchema() : NewDatabase(), PostgreSqlServer.Binaries);
 
         var refusal = await Should.ThrowAsync<StoreRefusedException>(() => database.RestoreAsync(other.Backup, PostgreSqlServer.Binaries));
 
-        refusal.Message.ShouldContain("no tables of the schema");
+        refusal.Message.ShouldContain("no store in the schema");
         await database.ShouldBeUnchangedAsync();
     }
 
@@ -89,6 +91,13 @@ public sealed class PostgreSqlBackupTests(PostgreSqlServer server) : IDisposable
         dump.Message.ShouldContain("runs PostgreSQL 99");
         dump.Message.ShouldContain("postgresql-client-99");
         restore.Message.ShouldContain("postgresql-client-99");
+    }
+
+    private string NewDatabase()
+    {
+        var name = $"backup_{Guid.NewGuid():n}";
+        server.Execute($"CREATE DATABASE {name}");
+        return $"{server.Administration};Database={name}";
     }
 
     // Returns a folder with a pg_restore that reports a version and runs a command.
