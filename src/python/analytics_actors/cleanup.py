@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+import time
 from typing import Any, Awaitable, Callable, Collection, List, Optional
 
 from .awaitables import is_awaitable
@@ -32,12 +33,19 @@ class Cleanup:
         self._folders, self._report = folders, report
 
     def run(self, unload: Optional[Callable[[], Any]]) -> None:
-        self._wait_for(self._tasks(), BACKGROUND_SECONDS)
+        self._finish_background()
         if unload is not None:
             self._unload(unload)
         if self._loop is not None and not self._loop.is_closed():
-            self._cancel(self._tasks())
+            self._cancel(self._tasks(), is_expected=unload is not None)
             self._await(self._loop.shutdown_asyncgens(), CANCEL_SECONDS, "An asynchronous generator")
+
+    def _finish_background(self) -> None:
+        deadline = time.monotonic() + BACKGROUND_SECONDS
+        # A task may start further tasks.
+        while (tasks := self._tasks()) and time.monotonic() < deadline:
+            self._wait_for(tasks, deadline - time.monotonic())
+            self._report_failures(tasks)
 
     def _tasks(self) -> Collection[Any]:
         if self._loop is None:
@@ -71,20 +79,31 @@ class Cleanup:
             except (Exception, SystemExit) as failure:
                 self._report(describe(failure, self._folders))
 
-        task = self._loop.create_task(run())
+        coroutine = run()
+        # The list of canceled tasks shows this name.
+        coroutine.__qualname__ = getattr(awaitable, "__qualname__", subject)
+        task = self._loop.create_task(coroutine)
         self._wait_for([task], seconds)
-        if not task.done():
+        if task.cancelled():
+            self._report(f"{subject} ended with CancelledError. Catch that error where it awaits a canceled task".encode())
+        elif not task.done():
             self._report(f"{subject} did not finish within {seconds} s".encode())
 
-    def _cancel(self, tasks: Collection[Any]) -> None:
+    def _cancel(self, tasks: Collection[Any], is_expected: bool) -> None:
         if not tasks:
             return
-        print(f"The worker stops, and cancels these tasks: {_names(tasks)}", file=sys.stderr)
+        if is_expected:
+            print(f"The worker stops, and cancels these tasks: {_names(tasks)}", file=sys.stderr)
+        else:
+            self._report(f"These tasks were canceled: {_names(tasks)}. Define a function unload that finishes their work".encode())
         for task in tasks:
             task.cancel()
         self._wait_for(tasks, CANCEL_SECONDS)
         if running := [task for task in tasks if not task.done()]:
             self._report(f"These tasks did not end within {CANCEL_SECONDS} s of their cancellation: {_names(running)}".encode())
+        self._report_failures(tasks)
+
+    def _report_failures(self, tasks: Collection[Any]) -> None:
         for task in tasks:
             if task.done() and not task.cancelled() and task.exception() is not None:
                 self._report(describe(task.exception(), self._folders))

@@ -57,9 +57,9 @@ def load_module(definition: Mapping[str, Any], folder: str) -> LoadedModule:
     function = _find(module, definition["place"], definition["name"])
     hints: List[str] = []
     is_handler, shares_settings = definition["isHandler"], definition["sharesSettings"]
-    # In a file that also contains the module, load and unload belong to the module. It may read a large model that the handler does not need.
+    # In a file that also contains the module, load belongs to the module. It may read a large model that the handler does not need.
     hook = None if definition["sharesFile"] else _find_hook(module, bool(files.hashes))
-    unload = None if definition["sharesFile"] else _find_unload(module, hints)
+    unload = _find_unload(module, function, hints)
     settings = definition["settings"]
     reader = SettingsReader(settings or {}, definition["tables"], shares_settings)
     signature = signature_of(function)
@@ -147,10 +147,12 @@ def _find_hook(module: ModuleType, has_files: bool) -> Optional[Function]:
     return hook if len(parameters) == 1 and is_named else None
 
 
-def _find_unload(module: ModuleType, hints: List[str]) -> Optional[Function]:
+def _find_unload(module: ModuleType, function: Function, hints: List[str]) -> Optional[Function]:
     """Return the file's own ``unload()``."""
     unload = _own_function(module, "unload")
-    if unload is None or not _parameters(unload):
+    if unload is None or unload is function:
+        return None
+    if not _parameters(unload):
         return unload
     hints.append("the function \"unload\" has parameters, so it does not run when a worker stops. To use it for the cleanup, remove them")
     return None

@@ -71,6 +71,26 @@ public sealed class HandlerLoadingTests : IAsyncLifetime
         (await CallAsync($$""" "batch": { "handler": "{{handler}}" } """)).ShouldBe(expected);
     }
 
+    [Fact]
+    public async Task Unload_also_runs_for_a_handler_in_the_file_of_its_module()
+    {
+        var sent = Path.Combine(folder.Root, "sent");
+        folder.Write("m.py", $$"""
+            {{Module}}
+            buffer = []
+            def handler(batch_id, results):
+                buffer.append(batch_id)
+                return {}
+            def unload():
+                with open("{{sent}}", "a") as file: file.writelines(buffer)
+            """);
+        await CallAsync(""" "batch": { "handler": "python:m:handler" } """);
+
+        await folder.Loader.DisposeAsync();
+
+        (await File.ReadAllTextAsync(sent)).ShouldBe("T:0:7");
+    }
+
     [Theory]
     [InlineData("python:h:handler", """{"unit":"MW"}""")]
     [InlineData(UserHandler.Code, """{"of":"m T:0:7 2 3 MW","stations":"S1","failed":"S2","total":2}""")]

@@ -136,11 +136,26 @@ public class AsyncModuleTests
     [InlineData("def unload(): raise OSError('cannot flush')", "OSError: cannot flush (m.py:")]
     [InlineData("async def unload(): raise SystemExit(3)", "SystemExit: 3")]
     [InlineData("async def unload(): await asyncio.Event().wait()", "The function unload did not finish within 5 s")]
+    [InlineData("async def unload(): raise asyncio.CancelledError", "The function unload ended with CancelledError")]
+    [InlineData("async def load(settings):\n    global task\n    task = asyncio.create_task(asyncio.sleep(600))", "These tasks were canceled: sleep")]
+    [InlineData("""
+        async def load(settings):
+            global task
+            task = asyncio.create_task(first())
+        async def first():
+            global task
+            await asyncio.sleep(0.1)
+            task = asyncio.create_task(second())
+        async def second():
+            await asyncio.sleep(0.1)
+            raise OSError('cannot send')
+        """, "OSError: cannot send")]
     [InlineData("def unload(): time.sleep(600)", "still running after 9 s")]
     [InlineData("""
         async def load(settings):
             global task
             task = asyncio.create_task(stubborn())
+        def unload(): pass
         async def stubborn():
             try: await asyncio.Event().wait()
             finally: await asyncio.Event().wait()
