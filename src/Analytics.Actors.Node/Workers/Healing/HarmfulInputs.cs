@@ -4,7 +4,7 @@ namespace Analytics.Actors.Node.Workers.Healing;
 /// Finds the inputs that break a worker, such as by a failed assertion on a GPU. A suspension makes such an input wait like its victims, so it would break
 /// every new worker too. An input counts as harmful when the failures of two replaced workers have begun with it. It then runs apart from all other calls.
 /// </summary>
-/// <remarks>A wrong verdict changes no outcome, because the input still runs. The owner's lock guards <see cref="Replaced"/>.</remarks>
+/// <remarks>The input still runs after a wrong verdict. The owner's lock guards <see cref="Replaced"/>.</remarks>
 internal sealed class HarmfulInputs
 {
     private const int InputsMax = 20_000;
