@@ -32,6 +32,8 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
             "after_rare": { "topics": ["METERS"], "dependsOn": ["rare"], "code": "python:sample:echo" },
             "span": { "topics": ["METERS"], "code": "python:sample:echo", "trigger": { "window": "1h" } },
             "gathered": { "topics": ["METERS"], "code": "python:sample:scale", "batch": { "kind": "window", "length": "1min" } },
+            "revised": { "topics": ["METERS"], "code": "python:sample:scale",
+              "batch": { "kind": "window", "length": "1h", "deadline": "1min", "retention": "2h" } },
             "device": { "topics": ["DEVICES"], "code": "python:sample:scale" }
           }
         }
@@ -71,6 +73,18 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
         (strict.Code, strict.Output).ShouldBe((1, ""));
         strict.Error.ShouldContain("--strict: 1 call failed. Nothing was written.");
         (await cluster.RunAsync(words)).Code.ShouldBe(0);
+    }
+
+    [Fact]
+    public async Task A_window_is_not_complete_if_its_first_revision_precedes_the_range()
+    {
+        await cluster.SendAsync("METERS", 1, """[{"stationId":"S3","kw":1}]""", startMs + (7 * HourMs / 2));
+
+        var run = await cluster.RunAsync("recompute", "--module", "revised", "--since", Time(3.25), "--publish", "--yes");
+
+        run.Code.ShouldBe(0, run.Error);
+        var published = (await cluster.OutputsAsync("revised")).Where(upload => upload.Header("aa-recomputed") == "true");
+        published.ShouldHaveSingleItem().Header("aa-complete").ShouldBe("false");
     }
 
     [Fact]
