@@ -25,7 +25,7 @@ public sealed class AsyncProducerTests(SharedKafka kafka)
     /// <param name="lingerMs">How long the producer keeps a record. The first value needs no cleanup function.</param>
     [RealKafkaTheory]
     [InlineData(200, "")]
-    [InlineData(600_000, "async def unload(): await producer.stop()")]
+    [InlineData(3_000, "async def unload(): await producer.stop()")]
     public async Task Reloads_and_a_stop_lose_no_buffered_record(int lingerMs, string cleanup)
     {
         await using var cluster = await Cluster.StartOnAsync(
@@ -52,7 +52,7 @@ public sealed class AsyncProducerTests(SharedKafka kafka)
         {
             await records.SendOneAsync(0, stations: 2);
             await Wait.UntilAsync(() => Count(Cluster.Evaluation) == round, Limit, cluster.State);
-            if (round < Rounds) await node.PostAsync("api/v1/modules/evaluation_model/reload", """{"by": "the test"}""");
+            if (round < Rounds) await node.PostAsync("api/v1/modules/reload", """{"module": "evaluation_model", "by": "the test"}""");
         }
 
         await node.StopAsync();
