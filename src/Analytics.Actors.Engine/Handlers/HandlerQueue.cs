@@ -27,7 +27,7 @@ internal sealed class HandlerQueue(ModuleConfiguration module, CallRegister regi
 
     /// <summary>When the next call may start, in ms; null if a call is running or the next one waits for something other than time.</summary>
     public long? NextDueMs => running is null && !isStuck && !register.IsClosed && !register.IsHolding && !register.Modules.IsSuspended(Name)
-        && Next is { IsCommitted: true, Trigger.AwaitsTurn: false } next ? next.Trigger.RetryDueMs : null;
+        && Next is { IsCommitted: true, Trigger.IsQueuedAfterCrash: false } next ? next.Trigger.RetryDueMs : null;
 
     private HandlerCall? Next
     {
@@ -62,7 +62,7 @@ internal sealed class HandlerQueue(ModuleConfiguration module, CallRegister regi
             {
                 Finish(call, new CallOutcome(CallOutcomeKind.Error, default, reason), nowMs);
             }
-            else if (!AttemptPolicy.TryAwaitTurn(register, handler, call.Trigger))
+            else if (!AttemptPolicy.TryQueueAfterCrash(register, handler, call.Trigger))
             {
                 running = call;
                 rows.Change(call);

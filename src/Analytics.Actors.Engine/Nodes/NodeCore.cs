@@ -548,7 +548,7 @@ internal sealed class NodeCore
         if (Enter(slot).Shard is not { } shard) return;
         if (shard.AwaitedVersion > Math.Max(requestedVersion, shardSettings.ConfigurationVersion))
             effects.Add(new ReadConfiguration(requestedVersion = shard.AwaitedVersion.Value));
-        shard.StartRepeatedCalls(nowMs);
+        shard.StartCrashedCalls(nowMs);
         isolation.Dispatch(shard, effects);
         shard.TakeLoads(effects);
         shard.Commands.TakeEnded(effects);

@@ -432,10 +432,10 @@ internal sealed class Shard
     }
 
     /// <summary>Starts as many of the calls that a crash has interrupted as their limit allows.</summary>
-    internal void StartRepeatedCalls(long nowMs)
+    internal void StartCrashedCalls(long nowMs)
     {
         IsBusy = true;
-        while (Calls.StartRepeat(nowMs) is { } owner)
+        while (Calls.StartCrashed(nowMs) is { } owner)
         {
             if (owner is Station station) stations.Track(station);
         }

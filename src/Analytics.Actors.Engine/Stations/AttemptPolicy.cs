@@ -15,10 +15,10 @@ internal static class AttemptPolicy
         trigger.Crashes > CrashesBeforeIsolation(module) ? $"the process terminated {trigger.Crashes} times during this call" : null;
 
     /// <summary>Returns true if the next attempt follows a crash and has to wait for its turn. The register then starts the call later.</summary>
-    public static bool TryAwaitTurn(CallRegister register, ModuleConfiguration module, Trigger trigger)
+    public static bool TryQueueAfterCrash(CallRegister register, ModuleConfiguration module, Trigger trigger)
     {
         if (trigger.Crashes == 0 || register.MayRunIsolated(trigger)) return false;
-        if (!MustRunAlone(module, trigger)) return register.TryQueueRepeat(module, trigger);
+        if (!MustRunAlone(module, trigger)) return register.TryQueueCrashed(module, trigger);
         register.AwaitIsolation(trigger);
         return true;
     }

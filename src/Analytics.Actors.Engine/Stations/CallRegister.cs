@@ -35,7 +35,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
     private long firstTrusted = writeAheadCheckpoints > 0 ? long.MaxValue : 0;
     private long committed;
 
-    private readonly RepeatedCalls repeats = new(busyCallsOf);
+    private readonly CrashedCalls crashed = new(busyCallsOf);
 
     // The triggers whose last attempt waits for isolation, and the trigger that may run alone now.
     private readonly Queue<Trigger> suspects = new();
@@ -172,21 +172,21 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
 
     public bool IsIsolated(CallId call) => call.Trigger == isolated?.Id;
 
-    /// <inheritdoc cref="RepeatedCalls.TryQueue"/>
-    public bool TryQueueRepeat(ModuleConfiguration module, Trigger trigger)
+    /// <inheritdoc cref="CrashedCalls.TryQueue"/>
+    public bool TryQueueCrashed(ModuleConfiguration module, Trigger trigger)
     {
-        trigger.AwaitsTurn = repeats.TryQueue(module, trigger);
-        return trigger.AwaitsTurn;
+        trigger.IsQueuedAfterCrash = crashed.TryQueue(module, trigger);
+        return trigger.IsQueuedAfterCrash;
     }
 
-    /// <summary>Starts a queued repeat for which there is room, and returns its owner; null if there is none.</summary>
-    public ICallOwner? StartRepeat(long nowMs)
+    /// <summary>Starts a queued call of <see cref="CrashedCalls"/> for which there is room, and returns its owner; null if there is none.</summary>
+    public ICallOwner? StartCrashed(long nowMs)
     {
-        while (repeats.TakeNext() is { } next)
+        while (crashed.TakeNext() is { } next)
         {
             // Pausing or forgetting a station cancels its calls.
             if (!pending.TryGetValue(next.Id, out var call)) continue;
-            next.AwaitsTurn = false;
+            next.IsQueuedAfterCrash = false;
             call.Owner.StartWaitingCall(nowMs);
             return call.Owner;
         }
@@ -196,7 +196,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
 
     public void AwaitIsolation(Trigger trigger)
     {
-        trigger.AwaitsTurn = true;
+        trigger.IsQueuedAfterCrash = true;
         suspects.Enqueue(trigger);
     }
 
@@ -204,7 +204,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
     public ICallOwner StartIsolated(long nowMs)
     {
         isolated = suspects.Dequeue();
-        isolated.AwaitsTurn = false;
+        isolated.IsQueuedAfterCrash = false;
         var owner = pending[isolated.Id].Owner;
         owner.StartWaitingCall(nowMs);
         // The call of a suspended module asks for isolation again.
@@ -224,7 +224,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
         var call = CallOf(module, trigger, input, owner);
         (trigger.RunningIn = RunningOf(module)).Began(trigger.BeganMs);
         RunningCount++;
-        if (trigger.Crashes > 0) repeats.Began(module, trigger);
+        if (trigger.Crashes > 0) crashed.Began(module, trigger);
         HasUnsavedProgress = true;
         if (trigger.Id < firstTrusted || trigger.Crashes > 0 || (IsWriteAhead && trigger.Span is not null)) withheld.Add(call);
         else outputs.Calls.Add(call);
@@ -351,7 +351,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
         if (trigger?.RunningIn is not { } calls) return;
         calls.Count--;
         RunningCount--;
-        repeats.Stopped(trigger);
+        crashed.Stopped(trigger);
         trigger.RunningIn = null;
     }
 

@@ -17,7 +17,7 @@ internal interface ICallOwner
     /// <summary>Signals that the code of a timed-out call has returned.</summary>
     void CallReleased(string module, long nowMs);
 
-    /// <summary>Starts a call whose turn has come. See <see cref="Trigger.AwaitsTurn"/>.</summary>
+    /// <summary>Starts a call whose turn has come. See <see cref="Trigger.IsQueuedAfterCrash"/>.</summary>
     void StartWaitingCall(long nowMs);
 
     /// <inheritdoc cref="ModuleCall.HasWorked"/>

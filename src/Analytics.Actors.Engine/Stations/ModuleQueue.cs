@@ -83,7 +83,7 @@ internal sealed class ModuleQueue(string module) : INamed
     {
         if (ready.Count == 0) return null;
         if (IsStuck) return WaitUntilMs == GivenUp ? null : WaitUntilMs;
-        return canStart && Next is { AwaitsTurn: false } next ? next.RetryDueMs : null;
+        return canStart && Next is { IsQueuedAfterCrash: false } next ? next.RetryDueMs : null;
     }
 
     public void ForgetOutcomes()
@@ -111,7 +111,7 @@ internal sealed class ModuleQueue(string module) : INamed
     /// <summary>Marks the next trigger as running and returns it. Returns null if no call may start yet.</summary>
     public Trigger? TakeNext(long nowMs)
     {
-        if (Next is not { AwaitsTurn: false } next || next.RetryDueMs > nowMs) return null;
+        if (Next is not { IsQueuedAfterCrash: false } next || next.RetryDueMs > nowMs) return null;
         Running = next;
         ready.RemoveAt(0);
         return Running;

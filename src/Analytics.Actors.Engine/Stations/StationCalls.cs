@@ -311,7 +311,7 @@ internal struct StationCalls
     {
         var context = station.Context;
         var module = context.Modules[queue.Name];
-        if (AttemptPolicy.TryAwaitTurn(context.Calls, module, trigger))
+        if (AttemptPolicy.TryQueueAfterCrash(context.Calls, module, trigger))
         {
             queue.Running = null;
             queue.PutBack(trigger);

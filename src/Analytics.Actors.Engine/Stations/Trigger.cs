@@ -90,7 +90,7 @@ internal sealed class Trigger(long id, string module)
     public int Crashes { get; set; }
 
     /// <summary>True if an attempt after a crash waits for other repeated calls, or until no other call runs on the node.</summary>
-    public bool AwaitsTurn { get; set; }
+    public bool IsQueuedAfterCrash { get; set; }
 
     /// <inheritdoc cref="ModuleCall.IsRepeat"/>
     public bool IsRepeat { get; set; }

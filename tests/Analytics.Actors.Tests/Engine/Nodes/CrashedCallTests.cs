@@ -3,7 +3,7 @@ using static Analytics.Actors.Tests.Engine.SmallPipelines;
 namespace Analytics.Actors.Tests.Engine.Nodes;
 
 /// <summary>Tests that crashes under load leave only a few calls that must run alone.</summary>
-public class RepeatedCallTests
+public class CrashedCallTests
 {
     private const int Limit = 4;
 

@@ -7,7 +7,7 @@ namespace Analytics.Actors.Engine.Stations.Recovery;
 /// still queued in its pool. Without a limit, a second crash would leave thousands of calls that must run alone, one after the other.
 /// </summary>
 /// <param name="limitOf">Returns the limit for a module. Null means no limit.</param>
-internal sealed class RepeatedCalls(Func<ModuleConfiguration, int>? limitOf)
+internal sealed class CrashedCalls(Func<ModuleConfiguration, int>? limitOf)
 {
     private readonly List<ModuleRepeats> modules = [];
 
@@ -42,7 +42,7 @@ internal sealed class RepeatedCalls(Func<ModuleConfiguration, int>? limitOf)
     {
         var repeats = modules.Find(known => known.Module == module.Name);
         if (repeats is not null) return repeats;
-        repeats = new ModuleRepeats(module.Name, limitOf?.Invoke(module) ?? int.MaxValue);
+        repeats = new ModuleRepeats(module.Name, Math.Max(1, limitOf?.Invoke(module) ?? int.MaxValue));
         modules.Add(repeats);
         return repeats;
     }
@@ -53,6 +53,6 @@ internal sealed class RepeatedCalls(Func<ModuleConfiguration, int>? limitOf)
 
         public Queue<Trigger> Waiting { get; } = new();
 
-        public bool HasRoom => Running.Count == 0 || Running.Count < Limit;
+        public bool HasRoom => Running.Count < Limit;
     }
 }
