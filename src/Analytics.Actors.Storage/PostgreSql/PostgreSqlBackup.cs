@@ -4,11 +4,19 @@ namespace Analytics.Actors.Storage.PostgreSql;
 
 /// <summary>What a backup and a restore must know about the server.</summary>
 /// <param name="Version">The major version.</param>
-/// <param name="Schema">The schema of the store.</param>
-/// <param name="IsShared">True if the address names the schema. The rest of the database then belongs to other applications.</param>
-/// <param name="User">The role. A schema with its name becomes the current one as soon as a restore has created it.</param>
+/// <param name="Schema">The schema, if the address names one. The rest of the database then belongs to other applications.</param>
+/// <param name="StoreSchemas">The schemas in which a node would find a restored store.</param>
 /// <param name="Parameters">The names of the server's configuration parameters.</param>
-internal sealed record BackupServer(int Version, string Schema, bool IsShared, string User, IReadOnlySet<string> Parameters);
+internal sealed record BackupServer(int Version, string? Schema, IReadOnlyList<string> StoreSchemas, IReadOnlySet<string> Parameters)
+{
+    /// <summary>The schema of the existing store, or else all schemas of the search path, because a restore may create one of them.</summary>
+    public const string StoreSchemasSql = """
+        SELECT nspname::text FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace WHERE pg_class.oid = to_regclass('store')
+        UNION ALL
+        SELECT replace(trim(entry, ' "'), '$user', current_user) FROM unnest(string_to_array(current_setting('search_path'), ',')) AS entry
+        WHERE to_regclass('store') IS NULL
+        """;
+}
 
 /// <summary>Writes and restores backups with PostgreSQL's client programs, which may be newer than the server.</summary>
 internal sealed class PostgreSqlBackup(PostgreSqlAddress address, BackupServer server, PostgreSqlPrograms programs)
@@ -17,7 +25,7 @@ internal sealed class PostgreSqlBackup(PostgreSqlAddress address, BackupServer s
     public async Task WriteAsync(Stream to, CancellationToken cancellation)
     {
         var path = await programs.FindDumpAsync(address, server.Version, cancellation).ConfigureAwait(false);
-        string[] schema = server.IsShared ? [$"--schema=\"{server.Schema}\""] : [];
+        string[] schema = server.Schema is null ? [] : [$"--schema=\"{server.Schema}\""];
         using var dump = new ClientProcess(path, ["--format=custom", .. schema], address);
         dump.Input.Close();
         await dump.Output.CopyToAsync(to, cancellation).ConfigureAwait(false);
@@ -32,7 +40,7 @@ internal sealed class PostgreSqlBackup(PostgreSqlAddress address, BackupServer s
     public async Task RestoreAsync(Stream from, CancellationToken cancellation)
     {
         var paths = await programs.FindRestoreAsync(server.Version, cancellation).ConfigureAwait(false);
-        string[] schema = server.IsShared ? [$"--schema={server.Schema}"] : [];
+        string[] schema = server.Schema is null ? [] : [$"--schema={server.Schema}"];
         using var restore = new ClientProcess(
             paths.PgRestore, ["--clean", "--if-exists", "--no-owner", "--single-transaction", "--file=-", .. schema], address);
         _ = SendAsync(from, restore, cancellation);
@@ -43,7 +51,7 @@ internal sealed class PostgreSqlBackup(PostgreSqlAddress address, BackupServer s
             await restore.Output.CopyToAsync(Stream.Null, cancellation).ConfigureAwait(false);
             await RequireReadableAsync(restore, cancellation).ConfigureAwait(false);
             throw new StoreRefusedException(
-                $"The backup contains no store in the schema \"{server.Schema}\", so {address} is unchanged. "
+                $"The backup contains no store in the schema {string.Join(" or ", server.StoreSchemas)}, so {address} is unchanged. "
                 + "Check that the file is a backup of the store, and use the schema from which it was made.");
         }
 

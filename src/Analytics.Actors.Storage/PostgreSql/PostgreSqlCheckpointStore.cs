@@ -65,11 +65,10 @@ internal sealed class PostgreSqlCheckpointStore : CheckpointStore
 
     private async Task<PostgreSqlBackup> PrepareBackupAsync(NpgsqlConnection connection, PostgreSqlSession session)
     {
-        var schema = await ReadSchemaAsync(session).ConfigureAwait(false);
-        var isShared = address.Settings.ShouldSerialize("Search Path");
+        var schema = address.Settings.ShouldSerialize("Search Path") ? await ReadSchemaAsync(session).ConfigureAwait(false) : null;
+        var storeSchemas = schema is null ? await session.ReadAsync(BackupServer.StoreSchemasSql, row => row.Text(0)).ConfigureAwait(false) : [schema];
         var parameters = await session.ReadAsync("SELECT name FROM pg_settings", row => row.Text(0)).ConfigureAwait(false);
-        var server = new BackupServer(
-            connection.PostgreSqlVersion.Major, schema, isShared, connection.UserName!, parameters.ToHashSet(StringComparer.OrdinalIgnoreCase));
+        var server = new BackupServer(connection.PostgreSqlVersion.Major, schema, storeSchemas, parameters.ToHashSet(StringComparer.OrdinalIgnoreCase));
         return new PostgreSqlBackup(address, server, options.Programs ?? PostgreSqlPrograms.Installed());
     }
 

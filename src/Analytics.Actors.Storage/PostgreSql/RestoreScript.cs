@@ -9,27 +9,34 @@ namespace Analytics.Actors.Storage.PostgreSql;
 /// </summary>
 internal static partial class RestoreScript
 {
-    /// <summary>Reads up to and including the line that drops the table "store". The script drops all its tables before it copies any rows.</summary>
-    /// <returns>The lines without the parameters that the server lacks, or null if the script has no store in the server's schema.</returns>
+    // Every release has these tables. One of the names alone is too common.
+    private static readonly string[] StoreTables = ["store", "shard", "outbox"];
+
+    /// <summary>Reads until the script has dropped the tables of a store. It drops all its tables before it copies any rows.</summary>
+    /// <returns>The lines without the parameters that the server lacks, or null if the script has no store that a node would find.</returns>
     public static byte[]? ReadBeginning(Stream script, BackupServer server)
     {
         var kept = new StringBuilder();
+        HashSet<string> dropped = [];
         while (ReadLine(script) is { Length: > 0 } line && !line.StartsWith("COPY ", StringComparison.Ordinal))
         {
             var setting = Setting().Match(line);
             var isUnknownSetting = setting.Success && !server.Parameters.Contains(setting.Groups[1].Value);
             if (!isUnknownSetting) kept.Append(line);
-            if (DropsStore(line, server.Schema) || DropsStore(line, server.User)) return Encoding.Latin1.GetBytes(kept.ToString());
+            if (DroppedTable(line) is { } table) dropped.Add(table);
+            if (server.StoreSchemas.Any(IsDropped)) return Encoding.Latin1.GetBytes(kept.ToString());
         }
 
         return null;
+
+        bool IsDropped(string schema) => StoreTables.All(table => dropped.Contains($"{schema}.{table}"));
     }
 
-    private static bool DropsStore(string line, string schema)
+    // Returns SCHEMA.TABLE without quotes.
+    private static string? DroppedTable(string line)
     {
-        var statement = Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(line)).TrimEnd();
-        var quoted = $"\"{schema.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
-        return statement == $"DROP TABLE IF EXISTS {schema}.store;" || statement == $"DROP TABLE IF EXISTS {quoted}.store;";
+        var drop = Drop().Match(Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(line)));
+        return drop.Success ? drop.Groups[1].Value.Replace("\"", "", StringComparison.Ordinal) : null;
     }
 
     // Latin-1 maps each byte to one character, so that the text is passed on unchanged.
@@ -47,4 +54,7 @@ internal static partial class RestoreScript
 
     [GeneratedRegex(@"^SET (\w+) = ")]
     private static partial Regex Setting();
+
+    [GeneratedRegex(@"^DROP TABLE IF EXISTS (.+);")]
+    private static partial Regex Drop();
 }

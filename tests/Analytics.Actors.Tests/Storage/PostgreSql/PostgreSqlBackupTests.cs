@@ -69,6 +69,19 @@ public sealed class PostgreSqlBackupTests(PostgreSqlServer server) : IDisposable
         await database.ShouldBeUnchangedAsync();
     }
 
+    [Theory]
+    [InlineData("CREATE SCHEMA AUTHORIZATION CURRENT_USER")]
+    [InlineData("DROP TABLE store")]
+    public async Task A_backup_of_a_whole_database_is_restored_wherever_a_node_finds_its_store(string change)
+    {
+        var database = await BackedUpDatabase.CreateAsync(NewDatabase(), PostgreSqlServer.Binaries);
+        await database.ExecuteAsync(change);
+
+        await database.RestoreAsync(database.Backup, PostgreSqlServer.Binaries);
+
+        await database.ShouldBeRestoredAsync();
+    }
+
     [Fact]
     public async Task A_backup_in_a_newer_format_names_the_remedy()
     {
