@@ -23,6 +23,9 @@ internal sealed record RecomputeRequest(
 
     /// <summary>The <see cref="RecordSize"/> above which an upload is divided.</summary>
     public int UploadBytesMax { get; init; } = int.MaxValue;
+
+    /// <inheritdoc cref="RecomputePublisher.RejectedAboveBytes"/>
+    public int RejectedAboveBytes { get; init; } = int.MaxValue;
 }
 
 /// <summary>Collects the uploads of one module and time range from an offline run.</summary>
@@ -31,7 +34,7 @@ internal sealed class RecomputeObserver(RecomputeRequest request, PastCalls call
     // The number of uploads that each station has had at its latest time.
     private readonly Dictionary<string, (long TimeMs, int Count)> latest = new(StringComparer.Ordinal);
 
-    // The batches whose first revision is in the range. Only these can be complete.
+    // The batches whose first revision is in the range, and which may get further revisions.
     private readonly HashSet<string> begun = new(StringComparer.Ordinal);
 
     // The number of revisions that the division of earlier uploads has added to each batch.
@@ -105,10 +108,12 @@ internal sealed class RecomputeObserver(RecomputeRequest request, PastCalls call
         var json = upload.Write(new UploadChanges(request.Station, renamed, request.PipelineVersion));
         var lacksStations = request.Station is not null && (upload.Revision > 1 || upload.Outcomes().Skip(1).Any());
         var spooledId = renamed ?? upload.BatchHeader ?? TimeId(upload.Key, nowMs);
-        if (uploaded.Revision is { Number: 1 }) begun.Add(spooledId);
-        var isComplete = uploaded.Revision is { IsComplete: true } && begun.Contains(spooledId) && !lacksStations;
+        var isFirst = uploaded.Revision is { Number: 1 };
+        var mayBeRevised = request.Module.Batch.Kind == BatchKind.Window || uploaded.Revision is { IsComplete: false };
+        if (isFirst && mayBeRevised) begun.Add(spooledId);
+        var isComplete = uploaded.Revision is { IsComplete: true } && (isFirst || begun.Contains(spooledId)) && !lacksStations;
         var parts = Divide(spooledId, json, upload);
-        OversizedUploads += parts.Count(part => RecordSize.Of(part.Length, spooledId, spooledId, upload.Version) > request.UploadBytesMax);
+        OversizedUploads += parts.Count(part => RecordSize.Of(part.Length, spooledId, spooledId, upload.Version) > request.RejectedAboveBytes);
         foreach (var part in parts) uploads.Add(new SpooledUpload(spooledId, part, isComplete && part == parts[^1]));
         Results += request.Station is null ? upload.ResultCount : Math.Min(1, upload.ResultCount);
     }

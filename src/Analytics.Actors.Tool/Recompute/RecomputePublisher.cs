@@ -41,6 +41,9 @@ internal sealed class RecomputePublisher(KafkaTarget target, RecomputeRequest re
     /// <remarks>An upload cannot be divided after a rejection, so this is a size that fits without compression.</remarks>
     public int SpooledBytesMax => handler is null ? limits!.CautiousBytesMax(Topic) - RevisionBytes : int.MaxValue;
 
+    /// <summary>The record size above which the rejection of an upload is certain.</summary>
+    public int RejectedAboveBytes => handler is null ? limits!.UploadBytesMax(Topic) : int.MaxValue;
+
     private string Topic => request.Module.OutputTopic;
 
     /// <summary>Looks up the output topic and its size limit.</summary>

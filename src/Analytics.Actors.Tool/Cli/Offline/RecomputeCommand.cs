@@ -107,7 +107,7 @@ internal sealed class RecomputeCommand
         if (publisher is not null) await publisher.PrepareAsync(cancellation).ConfigureAwait(false);
 
         using var uploads = SpooledUpload.NewSpool();
-        request = request with { UploadBytesMax = publisher?.SpooledBytesMax ?? int.MaxValue };
+        if (publisher is not null) request = request with { UploadBytesMax = publisher.SpooledBytesMax, RejectedAboveBytes = publisher.RejectedAboveBytes };
         var run = await Recomputation.RunAsync(request, source, target.Code, uploads, error, cancellation).ConfigureAwait(false);
         if (handler is not null && run.DividedBatch is { } large)
         {
@@ -139,14 +139,14 @@ internal sealed class RecomputeCommand
         return CommandRoot.Done;
     }
 
-    // After a rollback, the local folder still has the rejected code.
     private static string? FailureOf(RecomputeObserver run) => run switch
     {
         { FailedCalls: > 0 } => $"{Count(run.FailedCalls, "call")} failed",
-        { OversizedUploads: > 0 } => $"The output topic's size limit is too low for {Count(run.OversizedUploads, "result")}",
+        { OversizedUploads: > 0 } => $"The size limit is too low for {Count(run.OversizedUploads, "result")}",
         _ => null,
     };
 
+    // After a rollback, the local folder still has the rejected code.
     private static async Task<Dictionary<string, string>> DeployedVersionsAsync(KafkaTarget target, bool isRequired, CancellationToken cancellation)
     {
         if (target.Node is not { } node || (!isRequired

@@ -92,6 +92,8 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
     {
         const string Code = "\ndef scale(station_id, data): return {'text': 'x' * (2_000_000 if data['kw'] == 2 else 1)}\n";
         await File.AppendAllTextAsync(cluster.PathOf("modules/sample.py"), Code);
+        var configuration = await File.ReadAllTextAsync(cluster.PathOf("node.json"));
+        await File.WriteAllTextAsync(cluster.PathOf("node.json"), configuration.Replace("\"store\"", "\"maxRecordBytes\": 1000000, \"store\""));
 
         var strict = await cluster.RunAsync("recompute", "--module", "scale", "--since", Time(0), "--publish", "--yes", "--strict");
 
