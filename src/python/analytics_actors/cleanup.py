@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 import time
-from typing import Any, Awaitable, Callable, Collection, List, Optional
+from typing import Any, Awaitable, Callable, Collection, List, Optional, Set
 
 from .awaitables import is_awaitable
 from .contexts import event_loop
@@ -42,10 +42,12 @@ class Cleanup:
 
     def _finish_background(self) -> None:
         deadline = time.monotonic() + BACKGROUND_SECONDS
+        seen: Set[Any] = set()
         # A task may start further tasks.
         while (tasks := self._tasks()) and time.monotonic() < deadline:
+            seen.update(tasks)
             self._wait_for(tasks, deadline - time.monotonic())
-            self._report_failures(tasks)
+        self._report_failures(seen)
 
     def _tasks(self) -> Collection[Any]:
         if self._loop is None:
@@ -105,7 +107,9 @@ class Cleanup:
 
     def _report_failures(self, tasks: Collection[Any]) -> None:
         for task in tasks:
-            if task.done() and not task.cancelled() and task.exception() is not None:
+            # asyncio clears this flag when the module retrieves the exception, and has no public form of it.
+            is_unhandled = getattr(task, "_log_traceback", True)
+            if task.done() and not task.cancelled() and is_unhandled and task.exception() is not None:
                 self._report(describe(task.exception(), self._folders))
 
 

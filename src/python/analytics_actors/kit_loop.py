@@ -26,5 +26,6 @@ def run_async(awaitable: Awaitable[Value]) -> Value:
 def _close(loop: Any) -> None:
     from .cleanup import Cleanup
 
-    Cleanup(loop, [], lambda failure: print(failure.decode(), file=sys.stderr)).run(None)
+    # A test calls the module's unload itself.
+    Cleanup(loop, [], lambda failure: print(failure.decode(), file=sys.stderr)).run(lambda: None)
     loop.close()

@@ -57,9 +57,11 @@ def load_module(definition: Mapping[str, Any], folder: str) -> LoadedModule:
     function = _find(module, definition["place"], definition["name"])
     hints: List[str] = []
     is_handler, shares_settings = definition["isHandler"], definition["sharesSettings"]
-    # In a file that also contains the module, load belongs to the module. It may read a large model that the handler does not need.
-    hook = None if definition["sharesFile"] else _find_hook(module, bool(files.hashes))
+    hook = _find_hook(module, bool(files.hashes))
     unload = _find_unload(module, function, hints)
+    if definition["sharesFile"] and hook is not None:
+        # The pair belongs to the module, whose load may read a large model that the handler does not need.
+        hook, unload = None, None
     settings = definition["settings"]
     reader = SettingsReader(settings or {}, definition["tables"], shares_settings)
     signature = signature_of(function)

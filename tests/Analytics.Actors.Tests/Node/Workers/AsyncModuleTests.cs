@@ -173,6 +173,29 @@ public class AsyncModuleTests
     }
 
     [Fact]
+    public async Task An_exception_that_a_background_task_handles_causes_no_warning()
+    {
+        await using var folder = Create("""
+            async def send():
+                await asyncio.sleep(0.2)
+                raise OSError("cannot send")
+            async def supervise():
+                try: await asyncio.create_task(send())
+                except OSError: note("handled")
+            async def f(station, data):
+                global task
+                task = asyncio.create_task(supervise())
+                return {}
+            """);
+        await folder.CallAsync();
+
+        await folder.Loader.DisposeAsync();
+
+        EventsIn(folder).ShouldBe("handled ");
+        folder.Warnings.ShouldBeEmpty();
+    }
+
+    [Fact]
     public async Task A_function_unload_with_parameters_is_not_called()
     {
         await using var folder = Create("def unload(battery=None): note('unload')\ndef f(station, data): return {}");
