@@ -33,7 +33,7 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
             "span": { "topics": ["METERS"], "code": "python:sample:echo", "trigger": { "window": "1h" } },
             "gathered": { "topics": ["METERS"], "code": "python:sample:scale", "batch": { "kind": "window", "length": "1min" } },
             "revised": { "topics": ["METERS"], "code": "python:sample:scale",
-              "batch": { "kind": "window", "length": "1h", "deadline": "1min", "retention": "2h" } },
+              "batch": { "kind": "window", "length": "1h", "deadline": "10min", "retention": "2h" } },
             "device": { "topics": ["DEVICES"], "code": "python:sample:scale" }
           }
         }
