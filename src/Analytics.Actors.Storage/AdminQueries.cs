@@ -44,7 +44,7 @@ internal static class AdminQueries
     /// <param name="mayForce">True if the command can be forced.</param>
     public static async ValueTask PrepareAsync(StoreSession session, bool force, bool mayForce)
     {
-        await session.LockSchemaAsync().ConfigureAwait(false);
+        await session.LockSchemaAsync(hasTimeout: true).ConfigureAwait(false);
         var version = await RequireStoreAsync(session).ConfigureAwait(false);
         if (!force) await session.RequireUnusedAsync(mayForce).ConfigureAwait(false);
         await Schema.MigrateAsync(session, version).ConfigureAwait(false);

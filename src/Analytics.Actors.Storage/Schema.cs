@@ -14,7 +14,7 @@ internal static class Schema
     /// </summary>
     public static async ValueTask<StoreIdentity> OpenAsync(StoreSession session, string group, int shardCount, EarlierNodes earlierNodes)
     {
-        await session.LockSchemaAsync().ConfigureAwait(false);
+        await session.LockSchemaAsync(hasTimeout: true).ConfigureAwait(false);
         var version = await ReadVersionAsync(session).ConfigureAwait(false);
         await earlierNodes.RequireStoppedAsync(session, version).ConfigureAwait(false);
         await MigrateAsync(session, version).ConfigureAwait(false);

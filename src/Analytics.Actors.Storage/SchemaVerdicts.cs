@@ -15,7 +15,7 @@ internal static class SchemaVerdicts
     /// <summary>Returns the verdict for a slot, and stores a new one if none covers the slot. Call this inside a transaction.</summary>
     public static async ValueTask<SchemaVerdict> DecideAsync(StoreSession session, string schema, long slot, bool isKnown)
     {
-        await session.LockSchemaAsync().ConfigureAwait(false);
+        await session.LockSchemaAsync(hasTimeout: false).ConfigureAwait(false);
         var prefix = $"{Prefix}{schema} ";
         var names = (await SourceQueries.ReadRulesAsync(session, prefix).ConfigureAwait(false)).Select(rule => rule.Name[prefix.Length..]).ToList();
         var stored = new SchemaVerdict(names.Remove(Known), names.Select(name => long.Parse(name, CultureInfo.InvariantCulture)).ToHashSet());

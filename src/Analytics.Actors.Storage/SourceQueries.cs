@@ -59,7 +59,7 @@ internal static class SourceQueries
 
     public static async ValueTask<IReadOnlyList<ChangedRule>> PinRulesAsync(StoreSession session, IReadOnlyList<RoutingRule> rules)
     {
-        await session.LockSchemaAsync().ConfigureAwait(false);
+        await session.LockSchemaAsync(hasTimeout: false).ConfigureAwait(false);
         var stored = (await session.ReadAsync("SELECT name, rule FROM routing_rule", row => (Name: row.Text(0), Rule: row.Text(1))).ConfigureAwait(false))
             .ToDictionary(row => row.Name, row => row.Rule, StringComparer.Ordinal);
         var changed = rules.Where(rule => stored.TryGetValue(rule.Name, out var known) && known != rule.Rule)

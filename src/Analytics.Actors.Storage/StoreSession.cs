@@ -56,8 +56,9 @@ internal abstract class StoreSession
     public abstract ValueTask SendAsync();
 
     /// <summary>Takes the exclusive lock for changing the schema or the pinned settings. The lock is held until the transaction ends.</summary>
+    /// <param name="hasTimeout">False for a caller that cannot report the wait and try again. It then waits as long as for any statement.</param>
     /// <exception cref="MigrationBlockedException">Another process holds the lock for long, as during the migration of a large store.</exception>
-    public abstract ValueTask LockSchemaAsync();
+    public abstract ValueTask LockSchemaAsync(bool hasTimeout);
 
     /// <summary>Throws if nodes are connected to the database.</summary>
     /// <param name="mayForce">True if the operator command can be forced, which the message then mentions.</param>

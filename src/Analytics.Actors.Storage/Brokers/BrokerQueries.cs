@@ -35,7 +35,7 @@ internal static class BrokerQueries
     /// <returns>True if the id was recorded.</returns>
     public static async ValueTask<bool> AdoptAsync(StoreSession session, BrokerAdoption adoption)
     {
-        await session.LockSchemaAsync().ConfigureAwait(false);
+        await session.LockSchemaAsync(hasTimeout: false).ConfigureAwait(false);
         if (await ReadClusterIdAsync(session).ConfigureAwait(false) != adoption.Expected) return false;
         WriteRules(session, [new RoutingRule(ClusterRule, adoption.ClusterId)]);
         DeleteRules(session, ProposalPrefix);

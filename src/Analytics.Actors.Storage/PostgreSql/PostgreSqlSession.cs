@@ -103,8 +103,9 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
         }
     }
 
-    public override async ValueTask LockSchemaAsync()
+    public override async ValueTask LockSchemaAsync(bool hasTimeout)
     {
+        if (!hasTimeout) Add("SET LOCAL lock_timeout = 0");
         Lock($"SELECT pg_advisory_xact_lock({SchemaLock})");
         try
         {

@@ -87,7 +87,7 @@ internal sealed class SqliteSession : StoreSession, IDisposable
 
     public override ValueTask SendAsync() => ValueTask.CompletedTask;
 
-    public override ValueTask LockSchemaAsync() => ValueTask.CompletedTask;
+    public override ValueTask LockSchemaAsync(bool hasTimeout) => ValueTask.CompletedTask;
 
     // Nothing to check, because the exclusive lock excludes other connections. See Open.
     public override ValueTask RequireUnusedAsync(bool mayForce) => ValueTask.CompletedTask;
