@@ -65,7 +65,8 @@ public class ModuleCatalogTests
     {
         // The load context has its own copy of the type. Only IModule is shared with this process.
         var modules = ModuleCatalog.LoadFrom(typeof(UserModule).Assembly.Location);
-        modules.Select(one => one.GetType().Name).ShouldBe([nameof(ConnectedModule), nameof(HangsOnReplayModule), nameof(UserModule)]);
+        modules.Select(one => one.GetType().Name)
+            .ShouldBe([nameof(BreakableModule), nameof(ConnectedModule), nameof(HangsOnReplayModule), nameof(UserModule)]);
         var module = modules[^1];
         module.ShouldNotBeOfType<UserModule>();
         module.Name.ShouldBe("customer_mining");
