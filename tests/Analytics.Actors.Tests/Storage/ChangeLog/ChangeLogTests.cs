@@ -469,8 +469,9 @@ public sealed class ChangeLogTests(PostgreSqlServer server) : IClassFixture<Post
 
     private async Task<PostgreSqlCheckpointStore> OpenAsync(ChangeLogLimits? limits = null)
     {
-        // Autovacuum would add its own WAL to a measurement.
+        // Autovacuum would add its own WAL to a measurement. With checksums, the default of PostgreSQL 18, so would the first read of a catalog page.
         server.Execute("ALTER SYSTEM SET autovacuum = off");
+        server.Execute("ALTER SYSTEM SET full_page_writes = off");
         server.Execute("SELECT pg_reload_conf()");
         var store = Connect(limits);
         await store.OpenAsync("analytics", Shards, default);
