@@ -73,6 +73,8 @@ internal static class OutageSimulator
     {
         var world = run.Cluster.World;
         world.Run(world.NowMs + afterMs);
+        // A node that is still restarting would miss the command, and then suspend the module itself.
+        while (run.Cluster.Alive.Count() < run.Cluster.Scenario.Nodes) world.Run(world.NowMs + 500);
         foreach (var module in modules) run.OnAllNodes(pool => pool.Supervisor[module].Skip(world.NowMs));
     }
 
