@@ -191,6 +191,8 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
         catch (Exception failure)
         {
             ChangeLogs?.Fail(writes, isRolledBack: failure is StoreUnavailableException);
+            if (failure is RepeatedKeyException repeated)
+                throw new InvalidOperationException($"{CheckpointWriter.NameOf(repeated.Key, checkpoints)} was assigned twice.", repeated);
             throw;
         }
 

@@ -9,7 +9,7 @@ namespace Analytics.Actors.Storage;
 /// <summary>
 /// Writes a group of checkpoints in one transaction. It first checks the fence of each shard: the shard's row is updated only if its epoch and
 /// checkpoint number match, and nothing else is written for a shard that fails this check. It then writes the rows of the remaining shards, table by
-/// table.
+/// table. These rows stay in the session's queue, so that they share the round trip of COMMIT.
 /// </summary>
 /// <remarks>A database failover can lose a takeover, whose epoch another node then gets again, or a compaction, which changes no number. If this
 /// process has a copy of the shard's log, the fence therefore also compares the owner and the presence of a log.</remarks>
@@ -37,22 +37,13 @@ internal static class CheckpointWriter
         patches.Replace(writes, outcomes);
         var passedWrites = writes.Where((_, index) => outcomes[index] == CheckpointOutcome.Committed).ToList();
         var passed = passedWrites.ConvertAll(write => write.Checkpoint);
-        try
-        {
-            if (logs is not null) ChangeLogRows.Write(session, passedWrites, storedLogs);
-            List<ShardCheckpoint> direct = [.. passedWrites.Where(write => !write.IsAppended).Select(write => write.Checkpoint)];
-            if (direct.Count > 0) WriteState(session, direct);
-            // Other statements query positions and dead letters, so their rows never go to a change log.
-            WritePositions(session, passed.SelectMany(
-                checkpoint => checkpoint.Positions, (checkpoint, position) => new ShardPosition(checkpoint.Shard, position)));
-            deadLetters?.Write(passed);
-            await session.SendAsync().ConfigureAwait(false);
-        }
-        catch (RepeatedKeyException repeated)
-        {
-            throw new InvalidOperationException($"{NameOf(repeated.Key, passed)} was assigned twice.", repeated);
-        }
-
+        if (logs is not null) ChangeLogRows.Write(session, passedWrites, storedLogs);
+        List<ShardCheckpoint> direct = [.. passedWrites.Where(write => !write.IsAppended).Select(write => write.Checkpoint)];
+        if (direct.Count > 0) WriteState(session, direct);
+        // Other statements query positions and dead letters, so their rows never go to a change log.
+        WritePositions(session, passed.SelectMany(
+            checkpoint => checkpoint.Positions, (checkpoint, position) => new ShardPosition(checkpoint.Shard, position)));
+        deadLetters?.Write(passed);
         CrashPoint.Reached(CrashPoint.CheckpointBeforeCommit);
         return outcomes;
     }
@@ -165,7 +156,7 @@ internal static class CheckpointWriter
     }
 
     /// <summary>Names the output or dead letter with this key. A duplicate key is a bug, and the message must help to find it.</summary>
-    private static string NameOf(string key, IReadOnlyList<ShardCheckpoint> checkpoints)
+    public static string NameOf(string key, IReadOnlyList<ShardCheckpoint> checkpoints)
     {
         foreach (var checkpoint in checkpoints)
         {

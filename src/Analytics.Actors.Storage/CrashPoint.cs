@@ -17,7 +17,7 @@ internal static class CrashPoint
     public const string CheckpointBeforeTransaction = "checkpoint.before-transaction";
     /// <summary>The transaction has passed the fences, but has written no other row.</summary>
     public const string CheckpointAfterFence = "checkpoint.after-fence";
-    /// <summary>All rows are written, but COMMIT has not been sent.</summary>
+    /// <summary>All rows are written or queued, but COMMIT has not been sent.</summary>
     public const string CheckpointBeforeCommit = "checkpoint.before-commit";
     /// <summary>The transaction has committed, but the node does not know it yet.</summary>
     public const string CheckpointAfterCommit = "checkpoint.after-commit";

@@ -32,6 +32,7 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
     private static readonly ConcurrentDictionary<(string Sql, int Values), string> ForAllRows = [];
 
     private readonly List<Statement> statements = [];
+    private bool hasResponded;
 
     /// <summary>True if a connection pooler shares the server session with other clients.</summary>
     public bool IsShared { get; init; }
@@ -89,6 +90,7 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
         try
         {
             await using var reader = await batch.ExecuteReaderAsync(CancellationToken.None).ConfigureAwait(false);
+            hasResponded = true;
             var row = new Row(reader);
             foreach (var onRow in handlers)
             {
@@ -97,7 +99,7 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
                 await reader.NextResultAsync(CancellationToken.None).ConfigureAwait(false);
             }
         }
-        catch (PostgresException failure) when (failure.SqlState == PostgresErrorCodes.UniqueViolation)
+        catch (PostgresException failure) when (failure is { SqlState: PostgresErrorCodes.UniqueViolation, ConstraintName: not null })
         {
             throw new RepeatedKeyException(place, Repeated().Match(failure.Detail ?? "").Groups[1].Value, failure);
         }
@@ -175,8 +177,9 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
         row => row.Boolean(0), silent.TotalSeconds).ConfigureAwait(false)).Count;
 
     /// <summary>
-    /// Runs the work in one transaction. <paramref name="commits"/> may decide to roll it back instead of committing. A failure before
-    /// COMMIT is sent leaves no changes, because the server rolls back a transaction whose client is gone.
+    /// Runs the work in one transaction. <paramref name="commits"/> may decide to roll it back instead of committing. COMMIT shares the round trip of
+    /// the statements that the work has left in the queue. A failure in an earlier round trip leaves no changes, because the server rolls back a
+    /// transaction whose client is gone.
     /// </summary>
     /// <exception cref="CommitOutcomeUnknownException">COMMIT failed and nothing proves that it was rolled back.</exception>
     public async Task<T> WriteAsync<T>(
@@ -184,9 +187,16 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
     {
         await using var transaction = await connection.BeginTransactionAsync(isolation, CancellationToken.None).ConfigureAwait(false);
         var result = await work(this).ConfigureAwait(false);
+        // A pooled connection may have broken while it was idle. That must not make the outcome unknown.
+        if (!hasResponded) await SendAsync().ConfigureAwait(false);
+        if (commits?.Invoke(result) ?? true)
+        {
+            await CommitAsync().ConfigureAwait(false);
+            return result;
+        }
+
         await SendAsync().ConfigureAwait(false);
-        if (commits?.Invoke(result) ?? true) await CommitAsync(transaction).ConfigureAwait(false);
-        else await transaction.RollbackAsync(CancellationToken.None).ConfigureAwait(false);
+        await transaction.RollbackAsync(CancellationToken.None).ConfigureAwait(false);
         return result;
     }
 
@@ -196,26 +206,23 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
             ? $"{failure.Message}: {inner.Message}" : failure.Message;
 
     /// <summary>
-    /// Commits the transaction. Only an error of class 40 (transaction rollback, except 40003, which means an unknown outcome) or class 23
-    /// (constraint violation) proves that nothing was committed. Any other failure may occur after the commit record was written: the
+    /// Sends the queued statements and COMMIT. Any failure that does not prove a rollback may occur after the commit record was written: the
     /// connection may break or time out, or the server may shut down (57P01) or be asked to cancel (57014) while it waits for its standbys.
     /// During that wait, the server may even report success, with a warning that the standbys may lack the commit.
     /// </summary>
-    private async Task CommitAsync(NpgsqlTransaction transaction)
+    private async Task CommitAsync()
     {
+        var lastWrite = statements.SelectMany(statement => statement.Commands).LastOrDefault();
+        Add("COMMIT");
         string? warning = null;
         void OnServerMessage(object? sender, NpgsqlNoticeEventArgs message) =>
             warning ??= message.Notice.InvariantSeverity == "WARNING" ? message.Notice.MessageText : null;
         connection.Notice += OnServerMessage;
         try
         {
-            await transaction.CommitAsync(CancellationToken.None).ConfigureAwait(false);
+            await SendAsync().ConfigureAwait(false);
         }
-        catch (PostgresException failure) when (failure.SqlState != "40003" && failure.SqlState[..2] is "40" or "23")
-        {
-            throw;
-        }
-        catch (Exception failure)
+        catch (Exception failure) when (!ProvesRollback(failure, lastWrite))
         {
             throw new CommitOutcomeUnknownException(
                 $"COMMIT failed in {place}, and the transaction's outcome is unknown: {Explain(failure)}", failure);
@@ -228,6 +235,18 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
         if (warning is not null)
             throw new CommitOutcomeUnknownException(
                 $"COMMIT returned a warning in {place}, so the transaction may not be durable: {warning}");
+    }
+
+    private static bool ProvesRollback(Exception failure, NpgsqlBatchCommand? lastWrite)
+    {
+        if (failure is not PostgresException error) return failure is RepeatedKeyException;
+        var errorClass = error.SqlState[..2];
+        // A command gets its type with its response. The server responds in order, and skips everything after an error. Class 08 can come from a
+        // pooler that has lost the responses.
+        var isFromEarlierStatement = lastWrite is { StatementType: Npgsql.StatementType.Unknown } && errorClass != "08";
+        var isRollback = errorClass == "40" && error.SqlState != PostgresErrorCodes.StatementCompletionUnknown;
+        var isConstraintViolation = errorClass == "23";
+        return isFromEarlierStatement || isRollback || isConstraintViolation;
     }
 
     // Nodes are identified by their application name, which this session also uses.

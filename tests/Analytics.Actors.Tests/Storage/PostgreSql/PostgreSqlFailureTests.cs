@@ -14,6 +14,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
 {
     // The NUL terminator distinguishes COMMIT from the READ COMMITTED that starts every transaction.
     private const string CommitMessage = "COMMIT\0";
+    private const string Fence = "UPDATE shard";
     private static readonly ShardId Zero = new(0), One = new(1);
 
     // Short timeouts for tests with an unresponsive server. The other tests use long timeouts, so that machine load cannot affect them.
@@ -71,12 +72,10 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
         await AssertStored(2, "first", "second");
     }
 
-    [Theory]
-    [InlineData("UPDATE shard")]
-    [InlineData("INSERT INTO change_log")]
-    public async Task A_connection_that_breaks_before_the_commit_leaves_nothing_behind(string statement)
+    [Fact]
+    public async Task A_connection_that_breaks_before_the_fence_leaves_nothing_behind()
     {
-        proxy.When(statement, TcpProxy.Fault.CutBefore);
+        proxy.When(Fence, TcpProxy.Fault.CutBefore);
         var failure = await Should.ThrowAsync<StoreUnavailableException>(() => Commit(2, "second"));
         failure.Message.ShouldContain("the PostgreSQL database 'postgres' on 127.0.0.1");
         (await Commit(2, "again")).ShouldBe([CheckpointOutcome.Committed]);
@@ -84,11 +83,30 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
     }
 
     [Theory]
-    [InlineData("UPDATE shard")]
-    [InlineData("INSERT INTO change_log")]
-    public async Task A_statement_whose_response_is_lost_leaves_nothing_behind(string statement)
+    [InlineData("RAISE 'no space left' USING ERRCODE = '53100'")]
+    [InlineData("PERFORM pg_cancel_backend(pg_backend_pid()); PERFORM pg_sleep(10)")]
+    [InlineData("PERFORM pg_terminate_backend(pg_backend_pid()); PERFORM pg_sleep(10)")]
+    public async Task A_row_that_fails_in_the_round_trip_of_the_commit_can_be_retried(string whileWriting)
     {
-        proxy.When(statement, TcpProxy.Fault.CutBeforeResponse);
+        AtInsert(whileWriting);
+        await Should.ThrowAsync<StoreUnavailableException>(() => Commit(2, "second"));
+        server.Execute($"DROP TRIGGER at_insert ON {schema}.change_log");
+        (await Commit(2, "again")).ShouldBe([CheckpointOutcome.Committed]);
+        await AssertStored(2, "again", "first");
+    }
+
+    [Fact]
+    public async Task A_connection_error_of_a_pooler_in_the_round_trip_of_the_commit_is_unknown()
+    {
+        AtInsert("RAISE 'server conn crashed?' USING ERRCODE = '08P01'");
+        await Should.ThrowAsync<CommitOutcomeUnknownException>(() => Commit(2, "second"));
+        await AssertStored(1, "first");
+    }
+
+    [Fact]
+    public async Task A_fence_whose_response_is_lost_leaves_nothing_behind()
+    {
+        proxy.When(Fence, TcpProxy.Fault.CutBeforeResponse);
         await Should.ThrowAsync<StoreUnavailableException>(() => Commit(2, "second"));
         (await Commit(2, "again")).ShouldBe([CheckpointOutcome.Committed]);
         await AssertStored(2, "again", "first");
@@ -99,7 +117,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
     public async Task Operations_on_an_unresponsive_server_time_out()
     {
         store = await Open(proxy.Port, Impatient);
-        proxy.When("UPDATE shard", TcpProxy.Fault.Silence);
+        proxy.When(Fence, TcpProxy.Fault.Silence);
         await Should.ThrowAsync<StoreUnavailableException>(() => Commit(2, "second").EventuallyAsync());
         // New connections get no response either.
         await Task.WhenAll(
@@ -115,7 +133,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
     public async Task A_session_that_an_administrator_terminates_during_a_commit_leaves_nothing_behind()
     {
         var entities = new ObservedList<EntityState>([Station("second"), Station("third")], at: 1, () => EndSessions().ShouldBe(1));
-        await Should.ThrowAsync<StoreUnavailableException>(async () => await store.CommitAsync([Checkpoint(2) with { Entities = entities }], default));
+        await FailsAfterFenceAsync(entities);
         (await Eventually(() => Commit(2, "again"))).ShouldBe([CheckpointOutcome.Committed]);
         await AssertStored(2, "again", "first");
     }
@@ -169,7 +187,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
     public async Task Every_acknowledged_checkpoint_survives_a_server_crash_during_a_commit()
     {
         var entities = new ObservedList<EntityState>([Station("second"), Station("third")], at: 1, () => server.Stop("immediate"));
-        await Should.ThrowAsync<StoreUnavailableException>(async () => await store.CommitAsync([Checkpoint(2) with { Entities = entities }], default));
+        await FailsAfterFenceAsync(entities);
         try
         {
             await Should.ThrowAsync<StoreUnavailableException>(() => Commit(2, "second"));
@@ -203,7 +221,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
         // Freeze the owner, so that it sends nothing until the next owner has the shard.
         var entities = new ObservedList<EntityState>([Station("second"), Station("third")], at: 1,
             () => taken = Eventually(() => next.TakeOverAsync(Zero, "next", default).AsTask()).GetAwaiter().GetResult());
-        await Should.ThrowAsync<StoreUnavailableException>(async () => await store.CommitAsync([Checkpoint(2) with { Entities = entities }], default));
+        await FailsAfterFenceAsync(entities);
         taken.ShouldNotBeNull().CheckpointNumber.ShouldBe(1);
         (await Eventually(() => Commit(2, "second"))).ShouldBe([CheckpointOutcome.Fenced]);
     }
@@ -376,6 +394,13 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
 
     private Task<IReadOnlyList<CheckpointOutcome>> Commit(long number, string key) => store.CommitAsync([Checkpoint(number, Station(key))], default).AsTask();
 
+    // The server ends the session before the rows and COMMIT arrive. Only its last message proves that, and the reset of the connection can discard it.
+    private async Task FailsAfterFenceAsync(IReadOnlyList<EntityState> entities)
+    {
+        var failure = await Record.ExceptionAsync(async () => await store.CommitAsync([Checkpoint(2) with { Entities = entities }], default));
+        (failure is StoreUnavailableException or CommitOutcomeUnknownException).ShouldBeTrue(failure?.ToString());
+    }
+
     /// <summary>Asserts the state that the next owner finds over its own direct connection.</summary>
     private async Task AssertStored(long number, params string[] stations)
     {
@@ -394,6 +419,13 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
         server.Execute(
             $"CREATE CONSTRAINT TRIGGER at_commit AFTER UPDATE OF checkpoint ON {schema}.shard DEFERRABLE INITIALLY DEFERRED FOR EACH ROW EXECUTE "
                 + $"FUNCTION {schema}.at_commit()");
+    }
+
+    /// <summary>Makes the server run the statements when a checkpoint is appended to its change log.</summary>
+    private void AtInsert(string statements)
+    {
+        server.Execute($"CREATE FUNCTION {schema}.at_insert() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN {statements}; RETURN NULL; END $$");
+        server.Execute($"CREATE TRIGGER at_insert BEFORE INSERT ON {schema}.change_log FOR EACH ROW EXECUTE FUNCTION {schema}.at_insert()");
     }
 
     private long EndSessions() => (long)server.Execute(

@@ -16,6 +16,7 @@ internal sealed class TcpProxy : IDisposable
     private readonly Lock gate = new();
     private volatile Trap? trap;
     private volatile bool isRefusing;
+    private int roundTrips;
 
     public TcpProxy(int serverPort)
     {
@@ -37,6 +38,9 @@ internal sealed class TcpProxy : IDisposable
     }
 
     public int Port => ((IPEndPoint)listener.LocalEndpoint).Port;
+
+    /// <summary>How often a client has continued to send after a response.</summary>
+    public int RoundTrips => Volatile.Read(ref roundTrips);
 
     /// <summary>Injects the fault the next time that a client sends the word. The fault occurs once, but silence lasts until <see cref="Heal"/>.</summary>
     public void When(string word, Fault fault) => trap = new Trap(Encoding.ASCII.GetBytes(word), fault);
@@ -100,6 +104,8 @@ internal sealed class TcpProxy : IDisposable
             down = PumpAsync(server, client, responses);
             while (await client.ReceiveAsync(bytes) is > 0 and var count)
             {
+                if (responses.IsLatest) Interlocked.Increment(ref roundTrips);
+                responses.IsLatest = false;
                 if (trap is { } set && bytes.AsSpan(0, count).IndexOf(set.Word) >= 0)
                 {
                     if (set.Fault == Fault.CutBefore)
@@ -139,6 +145,7 @@ internal sealed class TcpProxy : IDisposable
         {
             while (await from.ReceiveAsync(bytes) is > 0 and var count)
             {
+                responses.IsLatest = true;
                 if (responses.IsMuted) responses.Responded.TrySetResult();
                 else await to.SendAsync(bytes.AsMemory(0, count));
             }
@@ -163,6 +170,10 @@ internal sealed class TcpProxy : IDisposable
     private sealed class ResponseGate
     {
         public bool IsMuted { get; set; }
+
+        /// <summary>True if the client has sent nothing since the last response.</summary>
+        public bool IsLatest { get; set; }
+
         public TaskCompletionSource Responded { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 }
