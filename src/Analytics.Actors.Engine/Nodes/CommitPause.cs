@@ -26,6 +26,18 @@ internal sealed class CommitPause(NodeSettings settings, SortedList<ShardId, Sha
     private readonly HashSet<TopicPartition> sampledPartitions = [];
     private long tookMs, resultsMs = settings.UrgentIntervalMs, stateMs;
 
+    // When the last records arrived before somebody began to wait. Later records do not extend the wait.
+    private long recordsMs;
+
+    public void RecordsArrived(long nowMs)
+    {
+        for (var index = 0; index < slots.Count; index++)
+            if (slots.GetValueAtIndex(index).AwaitedMs <= nowMs) return;
+        recordsMs = nowMs;
+    }
+
+    public void SetBack(long ms) => recordsMs -= ms;
+
     public void Committed(IReadOnlyList<ShardCheckpoint> checkpoints, long durationMs)
     {
         tookMs = durationMs;
@@ -35,7 +47,17 @@ internal sealed class CommitPause(NodeSettings settings, SortedList<ShardId, Sha
     }
 
     /// <summary>Returns when the pause after the last commit ends.</summary>
-    public long EndMs(long committedMs)
+    public long EndMs(long committedMs) => Math.Max(RateLimitEndMs(committedMs), FastCallsEndMs());
+
+    // Outcomes that just miss a commit wait for all of it, and then need one of their own. With a distant database, that takes longer than their calls.
+    private long FastCallsEndMs()
+    {
+        for (var index = 0; index < slots.Count; index++)
+            if (slots.GetValueAtIndex(index).Shard?.Calls.CountFast(recordsMs) > 0) return recordsMs + Math.Min(tookMs, LiveMaxMs);
+        return 0;
+    }
+
+    private long RateLimitEndMs(long committedMs)
     {
         bool hasCalls = false, hasRecords = false, isLive = false;
         var backlogMs = 0L;

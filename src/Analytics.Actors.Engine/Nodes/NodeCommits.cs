@@ -49,7 +49,11 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
         }
     }
 
-    public void RecordsArrived(long nowMs) => recordsMs = nowMs;
+    public void RecordsArrived(long nowMs)
+    {
+        recordsMs = nowMs;
+        pause.RecordsArrived(nowMs);
+    }
 
     /// <summary>Shifts the timers after the clock was set back by this amount.</summary>
     public void SetBack(long ms)
@@ -57,6 +61,7 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
         lastMs -= ms;
         recordsMs -= ms;
         RetryMs -= ms;
+        pause.SetBack(ms);
     }
 
     /// <inheritdoc cref="OutcomeLinger.Settle"/>

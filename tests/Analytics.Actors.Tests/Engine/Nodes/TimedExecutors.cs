@@ -47,6 +47,9 @@ internal sealed class TimedExecutors
     /// <summary>Returns how much later than planned an executor receives each record.</summary>
     public Func<int, long> FetchMs { get; init; } = _ => 0;
 
+    /// <summary>The duration of a commit.</summary>
+    public long StoreMs { get; init; } = CommitMs;
+
     public Action<MessageEntry> OnEntry { get; init; } = _ => { };
 
     public List<long> Commits { get; } = [];
@@ -88,7 +91,7 @@ internal sealed class TimedExecutors
 
     private void Execute(int executor, NodeEffect effect)
     {
-        if (NullStore.Respond(effect) is { } response) Post(executor, response, effect is Commit ? nowMs + CommitMs : nowMs);
+        if (NullStore.Respond(effect) is { } response) Post(executor, response, effect is Commit ? nowMs + StoreMs : nowMs);
         switch (effect)
         {
             case Commit: Commits.Add(nowMs); break;

@@ -1,0 +1,52 @@
+using Analytics.Actors.Core.Modules;
+using static Analytics.Actors.Tests.Engine.SmallPipelines;
+
+namespace Analytics.Actors.Tests.Engine.Nodes;
+
+/// <summary>Counts the commits that a live record waits for if a commit takes much longer than the record's calls.</summary>
+public class DistantStoreTests
+{
+    private const long StoreMs = 50, EveryMs = 330, WarmMs = 1_000;
+
+    private static readonly string Chain = With(""" "mean": { "topics": ["METERS"] }, "fee": { "dependsOn": ["mean"] } """);
+    private static readonly CallOutcome Fast = CoreNode.Result("{}") with { DurationUs = 500 };
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void The_outcomes_of_dependent_modules_share_a_commit(int executors)
+    {
+        var node = new TimedExecutors(Chain, executors) { StoreMs = StoreMs, Module = _ => (1, Fast) };
+        for (var record = 0; record < 20; record++) node.Produce(record * EveryMs, stations: 12);
+        node.Run(20 * EveryMs);
+
+        var waits = node.Uploads.Where(upload => upload.Module == "fee").Select(upload => upload.AtMs % EveryMs).Order().ToList();
+        waits.Count.ShouldBe(20);
+        waits[10].ShouldBeLessThan(3 * StoreMs, "one commit has the outcomes, and one has the uploads");
+    }
+
+    [Fact]
+    public void A_steady_flow_of_fast_calls_delays_a_commit_by_at_most_its_duration()
+    {
+        var node = new TimedExecutors(OneModule()) { StoreMs = StoreMs, Module = _ => (1, Fast) };
+        for (var record = 0; record < 1_000; record++) node.Produce(record * 2, stations: 2, first: record * 2);
+        node.Run(2_000);
+
+        var starts = node.Commits.Where(atMs => atMs > WarmMs).ToList();
+        starts.Count.ShouldBeGreaterThan(8);
+        starts.Zip(starts.Skip(1), (earlier, later) => later - earlier).ShouldAllBe(ms => ms <= 2 * StoreMs);
+    }
+
+    [Fact]
+    public void No_commit_waits_for_a_slow_call()
+    {
+        var slow = Fast with { DurationUs = 40_000 };
+        var pipeline = With(""" "slow": { "topics": ["METERS"] }, "fast": { "topics": ["METERS"] } """);
+        var node = new TimedExecutors(pipeline) { StoreMs = StoreMs, Module = call => call.Module.Name == "slow" ? (40, slow) : (1, Fast) };
+        node.Produce(0, stations: 2);
+        node.Produce(2_500, stations: 2);
+        node.Run(3_000);
+
+        node.Commits.First(atMs => atMs >= 2_500).ShouldBeLessThanOrEqualTo(2_502);
+    }
+}
