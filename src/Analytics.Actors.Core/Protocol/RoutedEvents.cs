@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Analytics.Actors.Core.Protocol;
 
 /// <summary>
@@ -75,6 +77,8 @@ internal sealed class RoutedEvents
     /// <summary>The current size of each table.</summary>
     public Sizes Size => new(Records.Count, Events.Count, Items.Count, ItemIndexes.Count, Batches.Count);
 
+    public long SizeBytes => Records.SizeBytes + Events.SizeBytes + Items.SizeBytes + ItemIndexes.SizeBytes + Batches.SizeBytes;
+
     /// <summary>Removes the rows that were added after <see cref="Size"/> was read.</summary>
     public void Truncate(in Sizes size)
     {
@@ -106,6 +110,8 @@ internal sealed class RowList<T>
     private T[] rows = new T[4];
 
     public int Count { get; private set; }
+
+    public long SizeBytes => (long)Count * Unsafe.SizeOf<T>();
 
     public Span<T> Span => rows.AsSpan(0, Count);
 

@@ -43,8 +43,11 @@ internal sealed class RoutedRun
     /// <summary>The total size of the records' values.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>An estimate of the memory that the complete run occupies. It is never 0.</summary>
+    /// <summary>An estimate of the memory that the fetched records occupy. It is never 0.</summary>
     public long Weight => Bytes + (records.Count * 100L) + 1;
+
+    /// <summary><see cref="Weight"/> including the split events. Those of a list of small items are several times as large as their record.</summary>
+    public long SplitWeight => Weight + Events.SizeBytes;
 
     /// <summary>The unparsed records. The only reader of a keyed partition splits them; other readers take <see cref="Events"/>.</summary>
     public ReadOnlySpan<LogRecord> Records => CollectionsMarshal.AsSpan(records);
@@ -205,4 +208,6 @@ internal static class RunPool
     {
         if (Free.Count < MaxSize) Free.Add(run);
     }
+
+    public static void Clear() => Free.Clear();
 }

@@ -80,7 +80,7 @@ internal sealed class SourceHub : IAsyncDisposable
     {
         var run = delivery.Run;
         var isShared = delivery.Stream == FetchStream.Front && run.Opening.Reader is null;
-        var bytes = isShared ? run.Weight : run.Weight * mailboxes.Length;
+        var bytes = isShared ? run.SplitWeight : run.SplitWeight * mailboxes.Length;
         if (!mailboxes[delivery.Executor].Post(new RunArrived(run, delivery.Shards), bytes, ChannelOf(run))) run.Release();
     }
 
