@@ -44,6 +44,11 @@ internal sealed class RecordRun
     /// <summary>The headers of each record, or null if the sink does not request headers.</summary>
     public List<IReadOnlyList<RecordHeader>>? Headers { get; internal set; }
 
+    public static void ClearPool()
+    {
+        while (Lists.TryDequeue(out var unused)) Interlocked.Add(ref pooledRecords, -unused.Capacity);
+    }
+
     public void Release()
     {
         chunk.Release(records.Count);

@@ -2,6 +2,8 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Runtime;
 using Analytics.Actors.Core.Records.Binary;
+using Analytics.Actors.Engine.Sources;
+using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.LogEvents;
 using Microsoft.Extensions.Logging;
 
@@ -111,8 +113,17 @@ internal sealed class MemoryTrimmer : IDisposable
         }
     }
 
+    // The pools have the size of the last burst, and refill quickly.
+    private static void ClearPools()
+    {
+        BufferPool.Shared.Clear();
+        RecordRun.ClearPool();
+        RunPool.Clear();
+    }
+
     private void Collect(MemoryStep step)
     {
+        ClearPools();
         if (step == MemoryStep.Compact)
         {
             GCSettings.LargeObjectHeapCompactionMode = GCLargeObjectHeapCompactionMode.CompactOnce;

@@ -76,5 +76,15 @@ internal sealed class BufferPool
         }
     }
 
+    /// <summary>Releases all buffers.</summary>
+    public void Clear()
+    {
+        lock (gate)
+        {
+            foreach (var buffers in kept) buffers.Clear();
+            Array.Clear(unused);
+        }
+    }
+
     private static int IndexOf(uint size) => BitOperations.Log2(size / LengthMin);
 }

@@ -48,4 +48,17 @@ public class BufferPoolTests
         pool.Return(new byte[5_000]);
         pool.PooledBytes.ShouldBe(0);
     }
+
+    [Fact]
+    public void A_cleared_pool_holds_nothing_and_can_shrink()
+    {
+        var pool = new BufferPool();
+        pool.Return(pool.Rent(100_000));
+        pool.Shrink();
+
+        pool.Clear();
+        pool.Shrink();
+
+        pool.PooledBytes.ShouldBe(0);
+    }
 }
