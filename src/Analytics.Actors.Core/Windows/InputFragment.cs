@@ -11,10 +11,13 @@ namespace Analytics.Actors.Core.Windows;
 /// </summary>
 public abstract class InputFragment
 {
-    private ByteString? saved;
+    private WeakCache<ByteString> saved;
 
-    /// <summary>The fragment as one JSON object. The value is cached because every checkpoint stores the input of a pending call again.</summary>
-    internal ByteString Saved => saved ??= UnsafeByteOperations.UnsafeWrap(this.ToJsonObject());
+    /// <summary>
+    /// The fragment as one JSON object, which the pending calls in a checkpoint share. The cache is weak, because a window keeps its fragment long after
+    /// those calls have ended.
+    /// </summary>
+    internal ByteString Saved => saved.TryGet(out var known) ? known : saved.Set(UnsafeByteOperations.UnsafeWrap(this.ToJsonObject()));
 
     /// <summary>The number of periods without a measured value, or null if the fragment is neither a grid nor a padded list.</summary>
     internal virtual int? FilledPeriods => null;

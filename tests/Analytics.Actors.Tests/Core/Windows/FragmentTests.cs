@@ -1,4 +1,6 @@
+using System.Runtime.CompilerServices;
 using System.Text;
+using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Shaping;
 using Analytics.Actors.Tests.Core.Records;
 
@@ -91,6 +93,26 @@ public class FragmentTests
         shape.GetJson("outputPowerPerGunAvg").Equals(shape.GetJson("outputPowerPerGunAvg")).ShouldBeTrue();
         var copy = JsonFragment.Parse(shape.ToJsonObject());
         foreach (var name in shape.Names) copy.GetJson(name).Span.SequenceEqual(shape.GetJson(name).Span).ShouldBeTrue(name);
+    }
+
+    [Fact]
+    public void A_fragment_does_not_keep_its_stored_form_alive()
+    {
+        var fragment = Fragment("[1,2]");
+        var saved = SavedFormOf(fragment);
+
+        GC.Collect();
+
+        saved.IsAlive.ShouldBeFalse();
+        fragment.Saved.ToStringUtf8().ShouldBe("""{"m":[1,2]}""");
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static WeakReference SavedFormOf(InputFragment fragment)
+    {
+        var saved = fragment.Saved;
+        fragment.Saved.ShouldBeSameAs(saved, "the calls of one checkpoint share it");
+        return new WeakReference(saved);
     }
 
     private static JsonFragment Fragment(string json) => new(["m"], [DefaultTopics.Bytes(json)]);
