@@ -44,6 +44,7 @@ internal readonly record struct WorkerMessage(WorkerReply Kind, uint Number, byt
 /// </summary>
 internal static class WorkerMessages
 {
+    private const int ReadBytes = 65_536, KeptReadBytesMax = 1_048_576;
     private const int HeaderBytes = 9;
     private const int ReplyHeaderBytes = 13;
     private const byte HasState = 0x80;
@@ -87,7 +88,7 @@ internal static class WorkerMessages
     /// <param name="take">Receives the messages. It must not keep the list, which is reused.</param>
     public static void Read(Stream stream, Action<List<WorkerMessage>> take)
     {
-        var buffer = new byte[65_536];
+        var buffer = NewReadBuffer(ReadBytes);
         var (begin, end) = (0, 0);
         List<WorkerMessage> messages = [];
         while (true)
@@ -111,22 +112,18 @@ internal static class WorkerMessages
             if (messages.Count > 0) take(messages);
             messages.Clear();
             var rest = end - begin;
-            if (needed > buffer.Length)
-            {
-                var larger = new byte[Math.Max(needed, 2 * Math.Min(buffer.Length, PayloadMax / 2))];
-                buffer.AsSpan(begin, rest).CopyTo(larger);
-                buffer = larger;
-            }
-            else
-            {
-                buffer.AsSpan(begin, rest).CopyTo(buffer);
-                // One large result must not keep its buffer allocated forever.
-                if (buffer.Length > 1_048_576 && rest < 65_536) Array.Resize(ref buffer, 65_536);
-            }
-
+            var target = buffer;
+            if (needed > buffer.Length) target = NewReadBuffer(Math.Max(needed, 2 * Math.Min(buffer.Length, PayloadMax / 2)));
+            // One large result must not keep its buffer allocated forever.
+            else if (buffer.Length > KeptReadBytesMax && needed <= ReadBytes) target = NewReadBuffer(ReadBytes);
+            buffer.AsSpan(begin, rest).CopyTo(target);
+            buffer = target;
             (begin, end) = (0, rest);
         }
     }
+
+    // A waiting read pins its buffer. In another heap, the collector could not return the free space below it, which can be 30 MB per worker.
+    private static byte[] NewReadBuffer(int length) => GC.AllocateUninitializedArray<byte>(length, pinned: true);
 
     /// <summary>Encodes a message from a worker.</summary>
     /// <param name="isEntry">True for a station's entry in the reply of a vectorized call, which has no number and no duration.</param>

@@ -1,3 +1,5 @@
+using Analytics.Actors.Node.Workers;
+
 namespace Analytics.Actors.Tests.Node.Workers;
 
 [Trait("Tier", "Component")]
@@ -28,4 +30,35 @@ public class WorkerChannelTests
 
     [NumPyFact]
     public async Task A_worker_reads_every_whole_message_however_the_pipe_splits_it() => (await NumPy.RunAsync(Script)).ShouldBe("same");
+
+    [Fact]
+    public void A_node_reads_messages_of_any_size_into_buffers_that_the_collector_never_moves()
+    {
+        int[] lengths = [0, 70_000, 3, 3_000_000, 65_530, 5, 2_000_000, 200_000, 1];
+        using var pipe = new RecordingStream();
+        foreach (var length in lengths) pipe.Write([(byte)WorkerReply.Result, .. new byte[8], .. BitConverter.GetBytes(length), .. new byte[length]]);
+        pipe.Position = 0;
+        List<int> read = [];
+
+        WorkerMessages.Read(pipe, messages => read.AddRange(messages.Select(message => message.Payload.Length)));
+
+        read.ShouldBe(lengths);
+        // An ordinary array of the first buffer's size would start in generation 0.
+        pipe.Generations.ShouldAllBe(generation => generation == GC.MaxGeneration);
+        pipe.LastLength.ShouldBeLessThan(1_000_000);
+    }
+
+    private sealed class RecordingStream : MemoryStream
+    {
+        public List<int> Generations { get; } = [];
+
+        public int LastLength { get; private set; }
+
+        public override int Read(byte[] buffer, int offset, int count)
+        {
+            Generations.Add(GC.GetGeneration(buffer));
+            LastLength = buffer.Length;
+            return base.Read(buffer, offset, count);
+        }
+    }
 }
