@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Net;
 using System.Text.RegularExpressions;
 using Npgsql;
 
@@ -38,6 +39,8 @@ internal sealed partial class PostgreSqlAddress
 
     /// <summary>The host names or addresses, excluding Unix domain sockets.</summary>
     public IReadOnlyList<string> Hosts => [.. Servers.Select(server => server.Host).Where(host => !host.StartsWith('/'))];
+
+    public DnsEndPoint FirstServer => Servers.Select(server => new DnsEndPoint(server.Host, int.Parse(server.Port, CultureInfo.InvariantCulture))).First();
 
     private IEnumerable<(string Host, string Port)> Servers => Settings.Host!.Split(',').Select(server => HostAndPort().Match(server) is { Success: true } both
         ? (both.Groups[1].Value, both.Groups[2].Value)

@@ -11,6 +11,7 @@ using Analytics.Actors.Tool.Cli.Topics;
 using Analytics.Actors.Tool.Terminal;
 using Analytics.Actors.Workshop.Bench.Fleet;
 using Analytics.Actors.Workshop.Bench.InProcess;
+using Analytics.Actors.Workshop.Bench.Live;
 using Analytics.Actors.Workshop.Bench.Peers;
 using Analytics.Actors.Workshop.Bench.ScaleOut;
 
@@ -24,7 +25,7 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
         var names = new Argument<string[]>("SCENARIO") { Description = "Scenarios to run. [default: all]", Arity = ArgumentArity.ZeroOrMore };
         names.CompletionSources.Add(_ => scenarios.Select(scenario => new System.CommandLine.Completions.CompletionItem(scenario.Name)));
         var runs = Number(
-            "--runs", "Number of runs per variant. The median is reported. [default: 5; 1 for fleet and scale-out]", 1, 1_000);
+            "--runs", "Number of runs per variant. The median is reported. [default: 5; 1 for fleet, live and scale-out]", 1, 1_000);
         var records = Number("--records", "Number of records per run. [default: depends on the scenario]", 1_000, 100_000_000);
         var stations = Number("--stations", "Maximum number of stations. [default: depends on the scenario]", 1, 10_000_000);
         var seconds = Number("--seconds", "Duration of a timed run, in seconds. [default: depends on the scenario]", 1, 86_400);
@@ -41,21 +42,22 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
             "Run the nodes with kafka.exactlyOnce, except in the \"wal\" scenario. Kafka Streams then uses transactions too.");
         var program = new Option<FileInfo>("--program")
         {
-            Description = "Installed executable that the \"fleet\", \"kafka-streams\", \"restart\" and \"wal\" scenarios measure, "
+            Description = "Installed executable that the \"fleet\", \"kafka-streams\", \"live\", \"restart\" and \"wal\" scenarios measure, "
                 + "and \"scale-out\" for the main job. [default: this program]",
             HelpName = "FILE",
         };
         program.AcceptExistingOnly();
         var postgres = new Option<string>("--postgres")
         {
-            Description = "PostgreSQL database in which \"fleet\", \"history\", \"kafka-streams\", \"questions\", \"scale-out\" and \"wal\" use a "
-                + "temporary schema. [default: SQLite only]",
+            Description = "PostgreSQL database in which \"fleet\", \"history\", \"kafka-streams\", \"live\", \"questions\", \"scale-out\" and \"wal\" "
+                + "use a temporary schema. [default: SQLite only]",
             HelpName = "URL",
         };
         var cases = new Option<string>("--cases")
         {
             Description = $"Comma-separated cases of \"counts\" (main, model, week, quarter), \"fleet\" ({FleetCase.Names}), \"kafka-streams\" "
-                + $"({string.Join(", ", PeerCase.Names)}) or \"scale-out\" ({ScaleOutCase.Names}). [default: all]",
+                + $"({string.Join(", ", PeerCase.Names)}), \"live\" ({string.Join(", ", LiveScenario.Names)}) or \"scale-out\" ({ScaleOutCase.Names}). "
+                + "[default: all]",
             HelpName = "LIST",
         };
         var build = new Option<FileInfo>("--node-build")
@@ -66,7 +68,7 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
         build.AcceptExistingOnly();
         var libraries = new Option<string[]>("--kafka-libs")
         {
-            Description = "Folder with the jars for the \"kafka-streams\" scenario, such as \"libs\" of an Apache Kafka download. "
+            Description = "Folder with the jars for the \"kafka-streams\" and \"live\" scenarios, such as \"libs\" of an Apache Kafka download. "
                 + "Repeat the option for several folders.",
             HelpName = "FOLDER",
         };
@@ -108,6 +110,7 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
             // A run of all scenarios skips "kafka-streams", unless the user has passed its jars.
             if (named.Contains(KafkaStreamsScenario.ScenarioName) || (named.Length == 0 && options.KafkaLibraries is not null))
                 KafkaStreamsScenario.Check(options);
+            if (named.Contains(LiveScenario.ScenarioName)) LiveScenario.Check(options);
             return RunAsync(
                 chosen, options, parse.GetResult(json) is not null, parse.GetValue(json), parse.GetValue(check), output,
                 parse.InvocationConfiguration.Error, cancellation);
@@ -117,6 +120,7 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
               analytics bench
               analytics bench fleet --bootstrap localhost:9092 --postgres URL
               analytics bench kafka-streams --bootstrap localhost:9092 --kafka-libs libs
+              analytics bench live --bootstrap HOST:9092 --postgres URL --kafka-libs libs
               analytics bench mix --runs 9
               analytics bench latency --seconds 30 --json latency.json
               analytics bench scale-out --cases model-1,model-4

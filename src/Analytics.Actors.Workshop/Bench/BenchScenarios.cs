@@ -5,6 +5,7 @@ using Analytics.Actors.Workshop.Bench.Deployments;
 using Analytics.Actors.Workshop.Bench.Fleet;
 using Analytics.Actors.Workshop.Bench.History;
 using Analytics.Actors.Workshop.Bench.InProcess;
+using Analytics.Actors.Workshop.Bench.Live;
 using Analytics.Actors.Workshop.Bench.Outages;
 using Analytics.Actors.Workshop.Bench.Peers;
 using Analytics.Actors.Workshop.Bench.Questions;
@@ -23,7 +24,7 @@ internal static class BenchScenarios
         new LatencyScenario(), new AnalyzeScenario(), new PythonScenario(), new VectorizedScenario(), new HistoryScenario(), new RestartScenario(),
         new WalScenario(), new IdleScenario(), new ScaleOutScenario(), new ResultAllocationsScenario(), new FleetScenario(),
         new OutageScenario(), new FailedCallsScenario(), new RehearsalScenario(), new QuestionsScenario(), new KafkaStreamsScenario(),
-        .. InProcessScenario.All, new CountsScenario(),
+        new LiveScenario(), .. InProcessScenario.All, new CountsScenario(),
     ];
 
     public static IReadOnlyList<IModule> Modules => [new Uc2Statistics(), new ShuffleConsumer(), new Echo(), new GridReader(), .. MeteredModule.BuiltIns()];

@@ -58,7 +58,7 @@ internal sealed record BenchOptions
     /// <summary>Another build of this program that runs the nodes of the scale-out scenario, or null for this program.</summary>
     public string? NodeBuild { get; init; }
 
-    /// <summary>The comma-separated cases of the fleet, kafka-streams or scale-out scenario, or null for all cases.</summary>
+    /// <summary>The comma-separated cases of the counts, fleet, kafka-streams, live or scale-out scenario, or null for all cases.</summary>
     public string? Cases { get; init; }
 
     /// <summary>Returns true if <c>--cases</c> has the name or is absent.</summary>

@@ -6,6 +6,8 @@ namespace Analytics.Actors.Workshop.Bench.Nodes;
 /// <summary>The configuration and the pipeline of a node under test. The node listens on free ports and logs JSON.</summary>
 internal sealed record NodeFiles(KafkaClientOptions Kafka, string Group, int Shards, string Pipeline)
 {
+    public string NodeId { get; init; } = "bench";
+
     /// <summary>The folder with the code of the modules, or null for the default.</summary>
     public string? CodeFolder { get; init; }
 
@@ -27,7 +29,7 @@ internal sealed record NodeFiles(KafkaClientOptions Kafka, string Group, int Sha
         var configuration = new JsonObject
         {
             ["group"] = Group,
-            ["nodeId"] = "bench",
+            ["nodeId"] = NodeId,
             ["pipeline"] = pipelineFile,
             ["kafka"] = new JsonObject
             {

@@ -58,6 +58,8 @@ internal sealed class JavaJobs(IReadOnlyList<string> libraries, string? javaHome
     public BenchProcess Start(string mainClass, params IEnumerable<string> arguments) =>
         new($"java {mainClass}", Tool("java", [$"-Djava.io.tmpdir={folder.FullName}", "-cp", ClassPath, mainClass, .. arguments]));
 
+    public string StateFolderOf(int instance) => Path.Combine(folder.FullName, $"state-{instance}");
+
     public void Dispose() => folder.Delete(recursive: true);
 
     private ProcessStartInfo Tool(string name, IEnumerable<string> arguments) =>

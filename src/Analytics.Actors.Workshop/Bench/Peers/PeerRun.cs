@@ -19,9 +19,6 @@ internal sealed class PeerRun(PeerCase job, BenchBroker broker, IReadOnlyList<To
 
     private static readonly TimeSpan SilenceLimit = TimeSpan.FromMinutes(2), PollInterval = TimeSpan.FromMilliseconds(200);
 
-    // The internal topics of all Java jobs.
-    private static readonly string[] InternalTopics = ["state-changelog", "batches-changelog", "events-repartition", "outcomes-repartition"];
-
     private readonly List<TopicPartition> outputs = [];
     private readonly Stopwatch time = new();
     private double brokerSecondsBefore;
@@ -45,35 +42,10 @@ internal sealed class PeerRun(PeerCase job, BenchBroker broker, IReadOnlyList<To
     public async Task<JobUsage> KafkaStreamsAsync(JavaJobs java, IBenchProgress progress, CancellationToken cancellation)
     {
         await AddOutputsAsync(cancellation).ConfigureAwait(false);
-        var id = $"{broker.GroupPrefix}-streams";
-        try
-        {
-            var guarantee = broker.IsExactlyOnce ? "exactly_once_v2" : "at_least_once";
-            var topics = string.Join(',', outputs.Select(partition => partition.Topic).Distinct());
-            Begin();
-            await using var process = java.Start(job.MainClass, broker.Kafka.BootstrapServers, id, input[0].Topic, topics, guarantee);
-            return await MeasureAsync("Kafka Streams", process, record => [job.ReadPeer(record)], cancellation).ConfigureAwait(false);
-        }
-        finally
-        {
-            if (await DeleteStateAsync(id).ConfigureAwait(false) is { } reason)
-                progress.Report($"The group {id} or its internal topics may not have been deleted. Cause: {reason}");
-        }
-    }
-
-    // Returns the reason of a failure instead of throwing, so that it does not hide why a run has failed.
-    private async Task<string?> DeleteStateAsync(string id)
-    {
-        using var admin = new TopicAdmin(broker.Kafka);
-        try
-        {
-            await admin.DeleteTopicsAsync([.. InternalTopics.Select(name => $"{id}-{name}")], CancellationToken.None).ConfigureAwait(false);
-            return await admin.DeleteGroupsAsync([id]).ConfigureAwait(false);
-        }
-        catch (Exception failed) when (failed is TopicException or BrokerUnavailableException)
-        {
-            return failed.Message;
-        }
+        await using var application = new StreamsApplication(java, job.MainClass, broker, input[0].Topic, outputs, progress);
+        Begin();
+        await using var process = application.Start();
+        return await MeasureAsync("Kafka Streams", process, record => [job.ReadPeer(record)], cancellation).ConfigureAwait(false);
     }
 
     private async Task AddOutputsAsync(CancellationToken cancellation)
