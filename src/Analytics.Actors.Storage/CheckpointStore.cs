@@ -173,6 +173,11 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
 
     public abstract ValueTask RestoreAsync(Stream from, CancellationToken cancellation);
 
+    /// <summary>Frees the memory that only speeds up later operations. A busy or failing store keeps it.</summary>
+    public virtual void ReleaseCaches()
+    {
+    }
+
     /// <summary>Waits for the operations in progress, then closes the database connections.</summary>
     public abstract ValueTask DisposeAsync();
 

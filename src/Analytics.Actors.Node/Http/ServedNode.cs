@@ -40,6 +40,9 @@ internal sealed class ServedNode : IAsyncDisposable
 
     public NodeHost Host { get; }
 
+    /// <inheritdoc cref="CheckpointStore.ReleaseCaches"/>
+    public void ReleaseCaches() => store.ReleaseCaches();
+
     /// <summary>Starts the server and then the node.</summary>
     /// <exception cref="EndpointUnavailableException">The node cannot listen on a configured endpoint.</exception>
     public async Task StartAsync(CancellationToken cancellation)

@@ -22,6 +22,7 @@ internal sealed class MemoryTrimmer : IDisposable
     private static readonly TimeSpan MaxDelay = TimeSpan.FromHours(1), CollapseLimit = TimeSpan.FromMilliseconds(100);
 
     private readonly ILogger logger;
+    private readonly Action releaseCaches;
     private readonly HugePages? hugePages;
     private readonly Timer timer;
     private readonly Lock gate = new();
@@ -31,10 +32,12 @@ internal sealed class MemoryTrimmer : IDisposable
     private long? collectedAt;
     private TimeSpan patience = MinDelay;
 
+    /// <param name="releaseCaches">Frees the caches of the store.</param>
     /// <param name="hugePages">Collapses a large heap into huge pages. Null disables this.</param>
-    public MemoryTrimmer(ILogger logger, HugePages? hugePages = null)
+    public MemoryTrimmer(ILogger logger, Action releaseCaches, HugePages? hugePages = null)
     {
         this.logger = logger;
+        this.releaseCaches = releaseCaches;
         this.hugePages = hugePages;
         timer = new Timer(_ => Check(), null, CheckEvery, CheckEvery);
     }
@@ -113,9 +116,10 @@ internal sealed class MemoryTrimmer : IDisposable
         }
     }
 
-    // The pools have the size of the last burst, and refill quickly.
-    private static void ClearPools()
+    // Pools and caches have the size of the last burst, and refill quickly.
+    private void ClearPools()
     {
+        releaseCaches();
         BufferPool.Shared.Clear();
         RecordRun.ClearPool();
         RunPool.Clear();

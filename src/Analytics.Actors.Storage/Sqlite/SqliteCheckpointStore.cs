@@ -12,6 +12,9 @@ namespace Analytics.Actors.Storage.Sqlite;
 /// </summary>
 internal sealed class SqliteCheckpointStore : CheckpointStore
 {
+    // A heartbeat or a small commit ends within this time.
+    private static readonly TimeSpan ReleaseWait = TimeSpan.FromMilliseconds(200);
+
     private readonly string path;
     private readonly SqliteStoreOptions options;
     private readonly SemaphoreSlim reading;
@@ -102,6 +105,19 @@ internal sealed class SqliteCheckpointStore : CheckpointStore
             throw Unavailable(failure);
         }
     }, CancellationToken.None);
+
+    public override void ReleaseCaches()
+    {
+        if (!writer.Gate.Wait(ReleaseWait)) return;
+        try
+        {
+            writer.Session?.ReleaseCache();
+        }
+        finally
+        {
+            writer.Gate.Release();
+        }
+    }
 
     public override async ValueTask DisposeAsync()
     {

@@ -49,7 +49,7 @@ internal sealed class SqliteSession : StoreSession, IDisposable
             session.Run("PRAGMA wal_autocheckpoint = 8000");
             // Shrinks the WAL after a burst. A WAL checkpoint truncates a longer file.
             session.Run("PRAGMA journal_size_limit = 67108864");
-            session.Run($"PRAGMA cache_size = -{options.CacheKilobytes}");
+            session.Run($"PRAGMA cache_size = -{(readOnly ? options.ReadCacheKilobytes : options.CacheKilobytes)}");
             if (readOnly) session.Run("PRAGMA query_only = ON");
             return session;
         }
@@ -139,6 +139,8 @@ internal sealed class SqliteSession : StoreSession, IDisposable
         Add("COMMIT");
         return result;
     }
+
+    public void ReleaseCache() => _ = raw.sqlite3_exec(connection.Handle, "PRAGMA shrink_memory");
 
     public void Dispose()
     {

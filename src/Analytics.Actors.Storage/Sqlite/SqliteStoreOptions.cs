@@ -12,8 +12,11 @@ internal sealed record SqliteStoreOptions
     /// <summary>The number of connections that can read, for takeovers and station activations, while one connection writes.</summary>
     public int ReadConnections { get; init; } = 4;
 
-    /// <summary>The page cache size of each connection, in KiB. SQLite never shrinks it, and the operating system caches the file as well.</summary>
-    public int CacheKilobytes { get; init; } = 4_096;
+    /// <summary>The page cache size of a connection that writes, in KiB.</summary>
+    public int CacheKilobytes { get; init; } = 65_536;
+
+    /// <summary>The page cache size of a connection that only reads, in KiB. Every commit empties that cache.</summary>
+    public int ReadCacheKilobytes { get; init; } = 2_048;
 
     /// <summary>The full path of the history journal's SQLite file, which backup and restore include. Null leaves the journal out.</summary>
     public string? JournalPath { get; init; }

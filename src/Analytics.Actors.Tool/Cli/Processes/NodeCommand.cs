@@ -52,10 +52,10 @@ internal static class NodeCommand
         using var logging = LoggingSetup.Create(options.Log);
         using var telemetry = TelemetryExport.Begin(options, logging);
         var logger = logging.CreateLogger("Analytics.Actors.Node");
-        using var memory = new MemoryTrimmer(logger, options.Limits.HugePages ? new HugePages() : null);
         logger.RuntimeSettings(Environment.ProcessorCount, CollectorMode.Current);
         logger.EffectiveConfiguration(options.Describe());
         await using var served = new ServedNode(plan, logging, modules);
+        using var memory = new MemoryTrimmer(logger, served.ReleaseCaches, options.Limits.HugePages ? new HugePages() : null);
         var node = served.Host;
         await using var manager = new SystemdService(new NodeFacade(node), logger);
         try
