@@ -25,6 +25,7 @@ internal sealed class LiveRun(ILiveCluster cluster, LiveTraffic traffic, TimeSpa
         await cluster.AwaitBalanceAsync(cancellation).ConfigureAwait(false);
         await traffic.StartAsync().ConfigureAwait(false);
         if (warmsUp) await Task.Delay(1.5 * steadyTime, cancellation).ConfigureAwait(false);
+        await traffic.AwaitUploadsAsync(cancellation).ConfigureAwait(false);
 
         var secondsBefore = ProcessorSeconds;
         await RunPhaseAsync(Steady, () => Task.Delay(steadyTime, cancellation)).ConfigureAwait(false);
