@@ -29,7 +29,7 @@ Suites:
   packaging     NuGet packages, the wheel, the installation from a Git URL, and systemd
   versions      The oldest and the newest supported PostgreSQL and Python, which micromamba installs into .run
   benchmarks    A small run of each benchmark
-  timing        The leak check, and tests with relative or generous time limits, one at a time
+  timing        The leak checks, and tests with relative or generous time limits, one at a time
   performance   Times and sizes beside those of the last release. Use an idle machine. Also: --performance.
 END
 }

@@ -105,6 +105,9 @@ internal sealed partial class Cluster : IAsyncDisposable
     /// <summary>True to lengthen the failure detector of the nodes that start from now on. Set it unless the test needs a failover.</summary>
     public bool ToleratesPauses { get; set; }
 
+    /// <summary>Returns further environment variables for a node name.</summary>
+    public Func<string, IEnumerable<(string Name, string Value)>> VariablesOf { get; set; } = _ => [];
+
     /// <summary>The nodes' SQLite file, which is used with a real Kafka.</summary>
     public string Database => folder.File("cluster.db");
 
@@ -181,6 +184,7 @@ internal sealed partial class Cluster : IAsyncDisposable
         // The number differs between nodes and restarts. Another program is an earlier release, which has no such setting.
         if (program is null) more = [$"executors={Text(ExecutorCounts[starts++ % ExecutorCounts.Length])}", .. more];
         List<(string, string)> environment = crashAt is null ? [] : [(CrashPoint.Variable, crashAt)];
+        environment.AddRange(VariablesOf(name));
         if (ToleratesPauses) environment.Add((AkkaSettings.HeartbeatPauseVariable, "60"));
         var process = AnalyticsProcess.Start(folder.Path, environment, ["node", .. SettingsOf(name, store, more)], network?.Namespace(name), program);
         found.Attach(process);
