@@ -21,11 +21,13 @@ require_command() {
   command -v "$1" >/dev/null 2>&1 || fail_missing "the command $1 (Debian package $2)."
 }
 
-# dotnet_build ARGUMENT...: with tiered compilation, the compiler spends most of a build in instrumented code. A large gen0 budget keeps its
-# garbage collections rare.
-dotnet_build() {
-  DOTNET_TieredCompilation=0 DOTNET_gcServer=0 DOTNET_gcConcurrent=0 DOTNET_GCgen0size=0x10000000 dotnet build -c Release --nologo -v quiet "$@"
+# dotnet_release build|publish ARGUMENT...: with tiered compilation, the compiler spends most of a build in instrumented code. A large gen0 budget
+# keeps its garbage collections rare.
+dotnet_release() {
+  DOTNET_TieredCompilation=0 DOTNET_gcServer=0 DOTNET_gcConcurrent=0 DOTNET_GCgen0size=0x10000000 dotnet "$1" -c Release --nologo -v quiet "${@:2}"
 }
+
+dotnet_build() { dotnet_release build "$@"; }
 
 install_packages() {
   echo "Installing $*..." >&2

@@ -35,6 +35,10 @@ copies_data_files() { # even if a file is older than the program
   has "$clone/analytics COMMAND" "$clone/analytics" --help && [ -f "$clone/src/Analytics.Actors.Tool/bin/Release/net10.0/cluster-config/modules/data.txt" ]
 }
 
+is_precompiled() { # Native code more than doubles the size of an assembly.
+  [ "$(wc -c <"$1")" -gt "$((2 * $(wc -c <"$clone/src/Analytics.Actors.Engine/bin/Release/net10.0/${1##*/}")))" ]
+}
+
 runs_the_readme_example() (
   cd "$clone" && PATH=$work/venv/bin:$PATH has '"station_count": 3' bash -o pipefail -c "$(grep -m 1 '^analytics trace ' README.md)"
 )
@@ -47,6 +51,7 @@ clone=$(echo "$work"/pip-req-build-*)
 rm -rf "$clone"/src/*/bin "$clone"/src/*/obj/*.*
 ln -s "$clone/analytics" "$work/path/analytics"
 check "run the demo of the clone through a symbolic link" has passed "$work/path/analytics" "${demo[@]}"
+check "the demo of the clone is precompiled" is_precompiled "$clone/.run/precompiled/Analytics.Actors.Engine.dll"
 check "run the example of the README with that installation" runs_the_readme_example
 check "list the benchmarks of the clone" has shuffle "$work/path/analytics" bench --list
 check "the clone copies data files next to the program" copies_data_files
