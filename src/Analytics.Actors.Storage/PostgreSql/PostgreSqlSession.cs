@@ -98,7 +98,11 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
                 // NextResultAsync skips statements that return no rows.
                 await reader.NextResultAsync(CancellationToken.None).ConfigureAwait(false);
             }
+
+            // Disposing the reader would skip results without a handler too, but it ignores a timeout, even that of COMMIT.
+            while (await reader.NextResultAsync(CancellationToken.None).ConfigureAwait(false)) continue;
         }
+        // An error that names no constraint is not about a key.
         catch (PostgresException failure) when (failure is { SqlState: PostgresErrorCodes.UniqueViolation, ConstraintName: not null })
         {
             throw new RepeatedKeyException(place, Repeated().Match(failure.Detail ?? "").Groups[1].Value, failure);
@@ -215,8 +219,12 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
         var lastWrite = statements.SelectMany(statement => statement.Commands).LastOrDefault();
         Add("COMMIT");
         string? warning = null;
-        void OnServerMessage(object? sender, NpgsqlNoticeEventArgs message) =>
-            warning ??= message.Notice.InvariantSeverity == "WARNING" ? message.Notice.MessageText : null;
+        void OnServerMessage(object? sender, NpgsqlNoticeEventArgs message)
+        {
+            var isCommitWarning = message.Notice.InvariantSeverity == "WARNING" && !IsUnanswered(lastWrite);
+            if (isCommitWarning) warning ??= message.Notice.MessageText;
+        }
+
         connection.Notice += OnServerMessage;
         try
         {
@@ -241,13 +249,17 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
     {
         if (failure is not PostgresException error) return failure is RepeatedKeyException;
         var errorClass = error.SqlState[..2];
-        // A command gets its type with its response. The server responds in order, and skips everything after an error. Class 08 can come from a
-        // pooler that has lost the responses.
-        var isFromEarlierStatement = lastWrite is { StatementType: Npgsql.StatementType.Unknown } && errorClass != "08";
+        // The server responds in order, and skips everything after an error. A fatal error, or one of class 08, can come from a pooler that has lost
+        // the responses.
+        var isFromServer = error.InvariantSeverity == "ERROR" && errorClass != "08";
+        var isFromEarlierStatement = isFromServer && IsUnanswered(lastWrite);
         var isRollback = errorClass == "40" && error.SqlState != PostgresErrorCodes.StatementCompletionUnknown;
         var isConstraintViolation = errorClass == "23";
         return isFromEarlierStatement || isRollback || isConstraintViolation;
     }
+
+    // A command gets its type with its response. Npgsql 10 does not set the BatchCommand of an error.
+    private static bool IsUnanswered(NpgsqlBatchCommand? command) => command is { StatementType: Npgsql.StatementType.Unknown };
 
     // Nodes are identified by their application name, which this session also uses.
     private async Task<bool> IsInUseAsync() => (await ReadAsync(

@@ -85,7 +85,6 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
     [Theory]
     [InlineData("RAISE 'no space left' USING ERRCODE = '53100'")]
     [InlineData("PERFORM pg_cancel_backend(pg_backend_pid()); PERFORM pg_sleep(10)")]
-    [InlineData("PERFORM pg_terminate_backend(pg_backend_pid()); PERFORM pg_sleep(10)")]
     public async Task A_row_that_fails_in_the_round_trip_of_the_commit_can_be_retried(string whileWriting)
     {
         AtInsert(whileWriting);
@@ -96,9 +95,19 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
     }
 
     [Fact]
-    public async Task A_connection_error_of_a_pooler_in_the_round_trip_of_the_commit_is_unknown()
+    public async Task A_warning_of_a_row_does_not_make_its_commit_unknown()
     {
-        AtInsert("RAISE 'server conn crashed?' USING ERRCODE = '08P01'");
+        AtInsert("RAISE WARNING 'the database must be vacuumed'; RETURN NEW");
+        (await Commit(2, "second")).ShouldBe([CheckpointOutcome.Committed]);
+        await AssertStored(2, "first", "second");
+    }
+
+    [Theory]
+    [InlineData("RAISE 'server conn crashed?' USING ERRCODE = '08P01'")]
+    [InlineData("PERFORM pg_terminate_backend(pg_backend_pid()); PERFORM pg_sleep(10)")]
+    public async Task An_error_that_a_pooler_could_send_in_the_round_trip_of_the_commit_is_unknown(string whileWriting)
+    {
+        AtInsert(whileWriting);
         await Should.ThrowAsync<CommitOutcomeUnknownException>(() => Commit(2, "second"));
         await AssertStored(1, "first");
     }
@@ -394,12 +403,9 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
 
     private Task<IReadOnlyList<CheckpointOutcome>> Commit(long number, string key) => store.CommitAsync([Checkpoint(number, Station(key))], default).AsTask();
 
-    // The server ends the session before the rows and COMMIT arrive. Only its last message proves that, and the reset of the connection can discard it.
-    private async Task FailsAfterFenceAsync(IReadOnlyList<EntityState> entities)
-    {
-        var failure = await Record.ExceptionAsync(async () => await store.CommitAsync([Checkpoint(2) with { Entities = entities }], default));
-        (failure is StoreUnavailableException or CommitOutcomeUnknownException).ShouldBeTrue(failure?.ToString());
-    }
+    // The server ends the session before the rows and COMMIT arrive. A node cannot tell that from an end after them.
+    private async Task FailsAfterFenceAsync(IReadOnlyList<EntityState> entities) =>
+        await Should.ThrowAsync<CommitOutcomeUnknownException>(async () => await store.CommitAsync([Checkpoint(2) with { Entities = entities }], default));
 
     /// <summary>Asserts the state that the next owner finds over its own direct connection.</summary>
     private async Task AssertStored(long number, params string[] stations)
