@@ -6,7 +6,8 @@ namespace Analytics.Actors.Engine.Nodes;
 
 /// <summary>
 /// Limits the rate of the commits that somebody waits for. The pause after a commit is a multiple of its duration. The multiple depends on the work that
-/// the next commit can gather by waiting: none, the results of running calls, or further changes to the same rows.
+/// the next commit can gather by waiting: none, the results of running calls, or further changes to the same rows. A commit also waits for the
+/// fast calls of the latest records, for at most the duration of the last commit.
 /// </summary>
 internal sealed class CommitPause(NodeSettings settings, SortedList<ShardId, ShardSlot> slots)
 {

@@ -29,7 +29,7 @@ public class DistantStoreTests
     public void A_steady_flow_of_fast_calls_delays_a_commit_by_at_most_its_duration()
     {
         var node = new TimedExecutors(OneModule()) { StoreMs = StoreMs, Module = _ => (1, Fast) };
-        for (var record = 0; record < 1_000; record++) node.Produce(record * 2, stations: 2, first: record * 2);
+        for (var record = 0; record < 1_000; record++) node.Produce(record * 2, stations: 3, first: record * 3);
         node.Run(2_000);
 
         var starts = node.Commits.Where(atMs => atMs > WarmMs).ToList();
