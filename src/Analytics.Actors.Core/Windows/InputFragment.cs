@@ -14,8 +14,8 @@ public abstract class InputFragment
     private WeakCache<ByteString> saved;
 
     /// <summary>
-    /// The fragment as one JSON object, which the pending calls in a checkpoint share. The cache is weak, because a window keeps its fragment long after
-    /// those calls have ended.
+    /// The fragment as one JSON object, which pending calls share until the next garbage collection. A window keeps its fragment long after those calls
+    /// have ended, so a strong cache would double its memory.
     /// </summary>
     internal ByteString Saved => saved.TryGet(out var known) ? known : saved.Set(UnsafeByteOperations.UnsafeWrap(this.ToJsonObject()));
 
