@@ -2,6 +2,7 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Storage.Sqlite;
+using SQLitePCL;
 
 namespace Analytics.Actors.Tests.Storage.Sqlite;
 
@@ -23,6 +24,23 @@ public sealed class SqliteCheckpointStoreTests : CheckpointStoreConformance
         rows.ShouldBe(["9 2 AC0202AA02BBCC01016102C3A9" + "01000000"]);
     }
 
+    [Fact]
+    public async Task Released_caches_hold_no_pages_and_lose_no_rows()
+    {
+        const int OutputBytes = 8_000_000;
+        var store = (SqliteCheckpointStore)Store;
+        var shard = new ShardId(0);
+        var epoch = (await store.TakeOverAsync(shard, "node", default)).Epoch.Value;
+        var output = Output(new TopicPartition("T", 0), 1, new string('x', OutputBytes));
+        await store.CommitAsync([Checkpoint(shard, epoch, 1) with { OutboxAdded = [output] }], default);
+        (await store.WithWriter(CachedBytes)).ShouldBeGreaterThan(OutputBytes);
+
+        store.ReleaseCaches();
+
+        (await store.WithWriter(CachedBytes)).ShouldBeLessThan(OutputBytes / 100);
+        (await store.WithWriter(session => session.Query("SELECT count(*) FROM outbox", row => row.Integer(0)))).ShouldBe([1]);
+    }
+
     private protected override ICheckpointStore Connect() => new SqliteCheckpointStore(file.Path);
 
     private protected override ICheckpointStore ConnectToNothing() => new SqliteCheckpointStore(file.Path + ".other");
@@ -31,6 +49,12 @@ public sealed class SqliteCheckpointStoreTests : CheckpointStoreConformance
         ((SqliteCheckpointStore)Store).WithWriter(session => session.Query("UPDATE cluster_node SET seen_ms = seen_ms - $1 RETURNING 1", row => true, ms));
 
     protected override void DeleteDatabase() => file.Dispose();
+
+    private static int CachedBytes(SqliteSession session)
+    {
+        raw.sqlite3_db_status(session.Database, raw.SQLITE_DBSTATUS_CACHE_USED, out var bytes, out _, 0).ShouldBe(raw.SQLITE_OK);
+        return bytes;
+    }
 }
 
 /// <summary>Tests failures specific to SQLite: crashes, a full disk, locks held by other processes, and failed commits.</summary>
