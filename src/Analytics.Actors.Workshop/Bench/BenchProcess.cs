@@ -11,7 +11,9 @@ namespace Analytics.Actors.Workshop.Bench;
 /// </summary>
 internal sealed class BenchProcess : IAsyncDisposable
 {
-    private static readonly TimeSpan EndLimit = TimeSpan.FromSeconds(20), OutputLimit = TimeSpan.FromSeconds(2);
+    public static readonly TimeSpan EndLimit = TimeSpan.FromSeconds(20);
+
+    private static readonly TimeSpan OutputLimit = TimeSpan.FromSeconds(2);
 
     private readonly Process process;
     private readonly string command;

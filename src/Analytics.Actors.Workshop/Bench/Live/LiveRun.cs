@@ -31,12 +31,14 @@ internal sealed class LiveRun(ILiveCluster cluster, LiveTraffic traffic, TimeSpa
         await RunPhaseAsync(Steady, () => Task.Delay(steadyTime, cancellation)).ConfigureAwait(false);
         var cores = (ProcessorSeconds - secondsBefore) / steadyTime.TotalSeconds;
         var megabytes = cluster.Running.Average(process => process.ResidentBytes() + process.ChildResidentBytes()) / 1e6;
+        await traffic.AwaitUploadsAsync(cancellation).ConfigureAwait(false);
 
         await RunPhaseAsync("rolling restart", RollAsync).ConfigureAwait(false);
-        await RunPhaseAsync("leave", () => ChangeAsync(cluster.StopAsync(Last))).ConfigureAwait(false);
+        await RunPhaseAsync("leave", () => ChangeAsync(StopAsync(Last))).ConfigureAwait(false);
         await RunPhaseAsync("join", () => ChangeAsync(cluster.StartAsync(Last, cancellation))).ConfigureAwait(false);
         await RunPhaseAsync("crash", () => ChangeAsync(cluster.KillAsync(Last))).ConfigureAwait(false);
         await traffic.FinishAsync(cancellation).ConfigureAwait(false);
+        report(Invariant($"{Steady}: {cores:0.00} busy cores, {megabytes:0} MB per process"));
         return [new($"{Steady}, busy cores", cores, "cores"), new($"{Steady}, memory per process", megabytes, "MB"), .. phases.SelectMany(WaitsIn)];
     }
 
@@ -52,9 +54,18 @@ internal sealed class LiveRun(ILiveCluster cluster, LiveTraffic traffic, TimeSpa
     {
         for (var number = 0; number < Processes; number++)
         {
-            await cluster.StopAsync(number).ConfigureAwait(false);
+            await StopAsync(number).ConfigureAwait(false);
             await ChangeAsync(cluster.StartAsync(number, cancellation)).ConfigureAwait(false);
         }
+    }
+
+    // A process that does not stop in time is killed, and its phase would then measure a crash.
+    private async Task StopAsync(int number)
+    {
+        var time = Stopwatch.StartNew();
+        await cluster.StopAsync(number).ConfigureAwait(false);
+        if (time.Elapsed >= BenchProcess.EndLimit)
+            throw new BenchFailedException(Invariant($"Process {number + 1} did not stop within {BenchProcess.EndLimit.TotalSeconds:0} s."));
     }
 
     // The next change must not begin before the cluster has recovered from this one.

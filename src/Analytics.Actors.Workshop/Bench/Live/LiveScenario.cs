@@ -13,15 +13,18 @@ internal sealed class LiveScenario : IBenchScenario
     public const string ScenarioName = "live";
 
     private const string Nodes = "nodes", Distant = "distant";
-    private const string CommitInterval = "commit.interval.ms=100";
+
+    // The long transaction timeout of the backlog jobs would block the takeover after a crash.
+    private static readonly string[] Common = ["commit.interval.ms=100", "producer.transaction.timeout.ms=10000"];
 
     private static readonly Dictionary<string, TimeSpan> RoundTrips = new() { [Nodes] = TimeSpan.Zero, [Distant] = TimeSpan.FromMilliseconds(20) };
 
     // Brokers refuse a session timeout below 6 s by default. Kafka Streams lingers for 100 ms at each of the job's three producers.
     private static readonly Dictionary<string, string[]> StreamsSettings = new()
     {
-        ["streams"] = [CommitInterval],
-        ["streams-tuned"] = [CommitInterval, "num.standby.replicas=1", "session.timeout.ms=6000", "heartbeat.interval.ms=500", "linger.ms=5"],
+        ["streams"] = Common,
+        ["streams-tuned"] =
+            [.. Common, "num.standby.replicas=1", "session.timeout.ms=6000", "heartbeat.interval.ms=500", "linger.ms=5", "num.stream.threads=1"],
     };
 
     public static IEnumerable<string> Names => RoundTrips.Keys.Concat(StreamsSettings.Keys);

@@ -51,10 +51,12 @@ internal sealed class LiveTraffic(
     {
         var awaited = sentAt.Keys.ToList();
         var waited = Stopwatch.StartNew();
-        while (awaited.Count(record => !uploads.ContainsKey(record)) is > 0 and var missing)
+        while (true)
         {
             if (reading.IsFaulted) await reading.ConfigureAwait(false);
             foreach (var process in cluster.Running) process.ThrowIfExited();
+            var missing = awaited.Count(record => !uploads.ContainsKey(record));
+            if (missing == 0) return;
             if (waited.Elapsed > UploadLimit) throw new BenchFailedException($"{missing} records have had no upload for 3 minutes.");
             await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
         }
