@@ -20,6 +20,7 @@ public sealed class SoakTests(SharedKafka kafka, ITestOutputHelper output) : ICl
 
     // The records between a deployment and the next reading.
     private const int RoundRecords = 75;
+    private const int ReadingsMin = 9;
 
     // The defaults would reach their limits only after days.
     private static readonly string[] Limits = ["limits.passivateAfterSeconds=20", "deadLetters.keptPerShard=50", "deadLetters.bytesPerModule=500000"];
@@ -50,13 +51,13 @@ public sealed class SoakTests(SharedKafka kafka, ITestOutputHelper output) : ICl
         var sending = traffic.RunAsync(ending.Token);
         try
         {
-            for (var round = 1; time.Elapsed < duration; round++)
+            for (var round = 1; time.Elapsed < duration || readings.Count < ReadingsMin; round++)
             {
                 var node = cluster.Nodes[round % cluster.Nodes.Count];
                 await project.DeployAsync(node, round);
                 await traffic.ForgetSilentStationsAsync(node);
                 var due = traffic.Records + RoundRecords;
-                await Wait.UntilAsync(() => traffic.Records >= due, Waiting.Timeout, cluster.State);
+                await Wait.UntilAsync(() => cluster.Reader.CountOf(Cluster.Guidance) >= due, Waiting.Timeout, cluster.State);
                 readings.Add(await resources.ReadAsync());
                 log.Write($"minute {time.Elapsed.TotalMinutes:0.0}: {Describe(readings[^1])}");
             }
@@ -68,6 +69,7 @@ public sealed class SoakTests(SharedKafka kafka, ITestOutputHelper output) : ICl
         }
 
         await Wait.UntilAsync(() => BatchesOf(cluster) == traffic.Records, Waiting.Timeout, cluster.State);
+        traffic.Deleted.ShouldBePositive();
         traffic.Answers.ShouldBeGreaterThan(traffic.Records);
         (await cluster.Nodes[0].GetAsync("api/v1/dead-letters?module=evaluation_model"))!.Value.GetArrayLength().ShouldBePositive();
         RequireLevel(readings);

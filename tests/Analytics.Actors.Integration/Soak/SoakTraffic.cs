@@ -7,7 +7,7 @@ using Analytics.Actors.Tests;
 
 namespace Analytics.Actors.Integration.Soak;
 
-/// <summary>Sends the records and the questions of a fleet whose stations keep changing. Every record has a new station and an item that is no use.</summary>
+/// <summary>Sends the records and the questions of a fleet whose stations keep changing. Every record has a new station and an invalid item.</summary>
 internal sealed class SoakTraffic(Cluster cluster, IAnalyticsClient client) : IDisposable
 {
     private const int ActiveStations = 400, StationsPerRecord = 40, QuestionsPerRecord = 4;
@@ -17,10 +17,13 @@ internal sealed class SoakTraffic(Cluster cluster, IAnalyticsClient client) : ID
     private readonly SourceProducer producer = new(cluster.Bootstrap, Cluster.Partitions);
     private readonly Random random = new(TestOptions.Seed);
     private readonly HttpClient http = new();
-    private int forgotten;
+    private int forgotten, deleted;
 
     /// <summary>The number of records so far, which is also the lowest number of an active station.</summary>
     public int Records { get; private set; }
+
+    /// <summary>The number of stations that existed when they were forgotten.</summary>
+    public int Deleted => deleted;
 
     public int Answers { get; private set; }
 
@@ -63,6 +66,7 @@ internal sealed class SoakTraffic(Cluster cluster, IAnalyticsClient client) : ID
     private async Task<bool> TryForgetAsync(Uri route, int station)
     {
         using var response = await http.PostAsJsonAsync(route, new { id = $"S{station}", by = "test" });
+        if (response.IsSuccessStatusCode) Interlocked.Increment(ref deleted);
         return response.StatusCode is HttpStatusCode.OK or HttpStatusCode.NotFound;
     }
 
