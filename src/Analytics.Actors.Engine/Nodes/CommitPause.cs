@@ -28,16 +28,16 @@ internal sealed class CommitPause(NodeSettings settings, SortedList<ShardId, Sha
     private long tookMs, resultsMs = settings.UrgentIntervalMs, stateMs;
 
     // When the last records arrived before somebody began to wait. Later records do not extend the wait.
-    private long recordsMs;
+    private long awaitedRecordsMs;
 
     public void RecordsArrived(long nowMs)
     {
         for (var index = 0; index < slots.Count; index++)
             if (slots.GetValueAtIndex(index).AwaitedMs <= nowMs) return;
-        recordsMs = nowMs;
+        awaitedRecordsMs = nowMs;
     }
 
-    public void SetBack(long ms) => recordsMs -= ms;
+    public void SetBack(long ms) => awaitedRecordsMs -= ms;
 
     public void Committed(IReadOnlyList<ShardCheckpoint> checkpoints, long durationMs)
     {
@@ -54,7 +54,7 @@ internal sealed class CommitPause(NodeSettings settings, SortedList<ShardId, Sha
     private long FastCallsEndMs()
     {
         for (var index = 0; index < slots.Count; index++)
-            if (slots.GetValueAtIndex(index).Shard?.Calls.CountFast(recordsMs) > 0) return recordsMs + Math.Min(tookMs, LiveMaxMs);
+            if (slots.GetValueAtIndex(index).Shard?.Calls.CountFast(awaitedRecordsMs) > 0) return awaitedRecordsMs + Math.Min(tookMs, LiveMaxMs);
         return 0;
     }
 
