@@ -1,13 +1,10 @@
 using Analytics.Actors.Core.Windows.Grids;
-using Analytics.Actors.Core.Windows.Shaping;
 
 namespace Analytics.Actors.Core.Windows;
 
 /// <summary>Exposes a fragment as one input field that holds an object. The JSON is built on demand, so a reader of arrays never pays for it.</summary>
 internal sealed class NestedFragment(string member, InputFragment inner) : InputFragment
 {
-    private byte[] Json => field ??= inner.ToJsonObject();
-
     public InputFragment Inner => inner;
 
     public override IReadOnlyList<string> Names { get; } = [member];
@@ -16,7 +13,7 @@ internal sealed class NestedFragment(string member, InputFragment inner) : Input
 
     internal override int? FilledPeriods => inner.FilledPeriods;
 
-    public override ReadOnlyMemory<byte> GetJson(string name) => name == member ? Json : default(ReadOnlyMemory<byte>);
+    public override ReadOnlyMemory<byte> GetJson(string name) => name == member ? inner.Saved.Memory : default;
 
     public override bool TryGetSeries(string name, out NumericSeries series)
     {
