@@ -63,4 +63,16 @@ internal sealed record StopSource(TopicPartition Partition, FetchStream Stream) 
 /// <summary>
 /// Post a run to an executor for these of its shards. Deliveries must arrive in order. The executor releases the run; release it if the executor has ended.
 /// </summary>
-internal sealed record DeliverRun(int Executor, RoutedRun Run, FetchStream Stream, List<ShardId> Shards) : NodeEffect;
+internal sealed record DeliverRun(int Executor, RoutedRun Run, FetchStream Stream, List<ShardId> Shards) : NodeEffect
+{
+    /// <summary>Returns how much of a mailbox's byte limit the run takes.</summary>
+    /// <remarks>
+    /// Every mailbox has the node's full limit, because the executors share the runs at the front of an unkeyed partition. Any other run may belong
+    /// to one executor alone. It counts once per executor, so that such runs stay within the limit in all mailboxes together.
+    /// </remarks>
+    public long MailboxBytes(int executors)
+    {
+        var isShared = Stream == FetchStream.Front && Run.Opening.Reader is null;
+        return isShared ? Run.SplitWeight : Run.SplitWeight * executors;
+    }
+}

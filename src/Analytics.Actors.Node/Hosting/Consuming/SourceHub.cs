@@ -74,13 +74,10 @@ internal sealed class SourceHub : IAsyncDisposable
         foreach (var mailbox in mailboxes) mailbox.WaitForCapacity(channel);
     }
 
-    // Every mailbox has the node's full byte limit, because the executors share the runs at the front of an unkeyed partition. Any other run may belong
-    // to one executor alone. It counts once per executor, so that such runs stay within the limit in all mailboxes together.
     private void Post(DeliverRun delivery)
     {
         var run = delivery.Run;
-        var isShared = delivery.Stream == FetchStream.Front && run.Opening.Reader is null;
-        var bytes = isShared ? run.SplitWeight : run.SplitWeight * mailboxes.Length;
+        var bytes = delivery.MailboxBytes(mailboxes.Length);
         if (!mailboxes[delivery.Executor].Post(new RunArrived(run, delivery.Shards), bytes, ChannelOf(run))) run.Release();
     }
 

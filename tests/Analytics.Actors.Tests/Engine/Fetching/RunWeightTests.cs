@@ -1,6 +1,7 @@
 using System.Text;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Engine.Fetching;
 using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Tests.Core.Pipeline;
 using static Analytics.Actors.Tests.Engine.SmallPipelines;
@@ -12,7 +13,7 @@ public class RunWeightTests
     [Fact]
     public void The_weight_in_a_mailbox_includes_the_events_of_a_list()
     {
-        const int Stations = 1_000, EventBytesMin = 80;
+        const int Stations = 1_000, EventBytesMin = 80, Executors = 3;
         var partition = new TopicPartition(Meters, 0);
         var sources = new SourceFeed(new ShardSettings { Pipeline = PipelineFiles.Valid(OneModule()), Group = "g", ShardCount = 16, StoreId = "c0decafe0123" });
         sources.Open(partition);
@@ -20,6 +21,8 @@ public class RunWeightTests
 
         var run = sources.Read(new LogRecord(partition, 0, CoreNode.StartMs, value)).Run;
 
-        run.SplitWeight.ShouldBeGreaterThan(value.Length + (Stations * EventBytesMin));
+        var shared = new DeliverRun(Executor: 0, run, FetchStream.Front, Shards: []);
+        shared.MailboxBytes(Executors).ShouldBeGreaterThan(value.Length + (Stations * EventBytesMin));
+        (shared with { Stream = FetchStream.Behind }).MailboxBytes(Executors).ShouldBe(Executors * shared.MailboxBytes(Executors));
     }
 }
