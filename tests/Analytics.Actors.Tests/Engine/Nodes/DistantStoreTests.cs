@@ -37,6 +37,28 @@ public class DistantStoreTests
         starts.Zip(starts.Skip(1), (earlier, later) => later - earlier).ShouldAllBe(ms => ms <= 2 * StoreMs);
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(3_600_000)]
+    public void A_fast_call_that_hangs_delays_a_commit_by_at_most_its_duration_even_if_the_clock_is_set_back(long setBackMs)
+    {
+        // The executor sees the new time in the report of the log ends, which arrives every full second.
+        const long HangsAtMs = 995, SetBackAtMs = 1_000;
+        var calls = 0;
+        var pipeline = With(""" "hanging": { "topics": ["METERS"] }, "fast": { "topics": ["METERS"] } """);
+        var node = new TimedExecutors(pipeline)
+        {
+            StoreMs = StoreMs,
+            Module = call => call.Module.Name == "hanging" && ++calls > 1 ? (60_000, Fast) : (1, Fast),
+            ClockBehindMs = atMs => atMs >= SetBackAtMs ? setBackMs : 0,
+        };
+        node.Produce(0, stations: 1);
+        node.Produce(HangsAtMs, stations: 1);
+        node.Run(1_500);
+
+        node.Commits.ShouldContain(atMs => atMs >= SetBackAtMs && atMs <= HangsAtMs + StoreMs + 1);
+    }
+
     [Fact]
     public void No_commit_waits_for_a_slow_call()
     {
@@ -44,9 +66,10 @@ public class DistantStoreTests
         var pipeline = With(""" "slow": { "topics": ["METERS"] }, "fast": { "topics": ["METERS"] } """);
         var node = new TimedExecutors(pipeline) { StoreMs = StoreMs, Module = call => call.Module.Name == "slow" ? (40, slow) : (1, Fast) };
         node.Produce(0, stations: 2);
-        node.Produce(2_500, stations: 2);
-        node.Run(3_000);
+        // A record after a whole checkpoint interval would start a commit at once.
+        node.Produce(500, stations: 2);
+        node.Run(1_000);
 
-        node.Commits.First(atMs => atMs >= 2_500).ShouldBeLessThanOrEqualTo(2_502);
+        node.Commits.First(atMs => atMs >= 500).ShouldBeInRange(501, 502);
     }
 }

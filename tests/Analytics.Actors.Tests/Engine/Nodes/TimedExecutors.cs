@@ -50,6 +50,9 @@ internal sealed class TimedExecutors
     /// <summary>The duration of a commit.</summary>
     public long StoreMs { get; init; } = CommitMs;
 
+    /// <summary>Returns by how much the executors' clock has been set back at a time.</summary>
+    public Func<long, long> ClockBehindMs { get; init; } = _ => 0;
+
     public Action<MessageEntry> OnEntry { get; init; } = _ => { };
 
     public List<long> Commits { get; } = [];
@@ -73,7 +76,7 @@ internal sealed class TimedExecutors
     {
         for (nowMs = -1; nowMs < untilMs; nowMs++)
         {
-            var clockMs = CoreNode.StartMs + nowMs;
+            var clockMs = CoreNode.StartMs + nowMs - ClockBehindMs(nowMs);
             if (nowMs % 1_000 == 0) Broadcast(() => new LogEndsSeen(new LogEnds(new Dictionary<TopicPartition, long> { [Partition] = logEnd }, clockMs)), 0);
             foreach (var (executor, core) in cores.Index())
                 if (core.NextDueMs <= clockMs) Post(executor, new TimePassed(), nowMs);
