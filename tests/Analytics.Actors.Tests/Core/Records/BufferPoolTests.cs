@@ -30,6 +30,21 @@ public class BufferPoolTests
     }
 
     [Fact]
+    public void A_pool_that_is_cleared_between_two_measurements_keeps_only_later_buffers()
+    {
+        var pool = new BufferPool();
+        pool.Return(pool.Rent(100_000));
+        pool.Shrink();
+
+        pool.Clear();
+        pool.PooledBytes.ShouldBe(0);
+
+        pool.Return(new byte[128 * 1024]);
+        pool.Shrink();
+        pool.PooledBytes.ShouldBe(128 * 1024);
+    }
+
+    [Fact]
     public void A_returned_buffer_is_reused()
     {
         var pool = new BufferPool();
