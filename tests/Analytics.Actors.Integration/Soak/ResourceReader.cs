@@ -19,7 +19,7 @@ internal sealed class ResourceReader(Cluster cluster, string temporary, string d
     public async Task<Usage[]> ReadAsync()
     {
         var workers = Processes.SelectMany(ChildrenOf).ToList();
-        var (rows, rowBytes, fileBytes) = await ReadDatabaseAsync();
+        var store = await ReadDatabaseAsync();
         var files = new DirectoryInfo(temporary).GetFileSystemInfos("*", SearchOption.AllDirectories);
         return
         [
@@ -29,10 +29,12 @@ internal sealed class ResourceReader(Cluster cluster, string temporary, string d
             new("workers", workers.Count, Noise: 3),
             new("temp files", files.Length, Noise: 3),
             new("temp MB", files.OfType<FileInfo>().Sum(file => file.Length) / Megabyte, Noise: 0.1),
-            new("rows", rows, Noise: 1_000),
-            new("rows MB", rowBytes / Megabyte, Noise: 1),
+            // A station has four rows, and waits for up to one round of the test until it is forgotten.
+            new("station rows", store.StationRows, Noise: 1_200),
+            new("rows", store.Rows, Noise: 1_200),
+            new("rows MB", store.RowBytes / Megabyte, Noise: 1),
             // PostgreSQL reuses the space of a deleted row only after autovacuum, which visits a database once per minute.
-            new("database MB", fileBytes / Megabyte, Noise: 8),
+            new("database MB", store.FileBytes / Megabyte, Noise: 8),
         ];
     }
 
@@ -55,13 +57,15 @@ internal sealed class ResourceReader(Cluster cluster, string temporary, string d
         return double.Parse(line.Split((char[])[' ', '\t'], StringSplitOptions.RemoveEmptyEntries)[1], CultureInfo.InvariantCulture);
     }
 
-    private async Task<(long Rows, long RowBytes, long FileBytes)> ReadDatabaseAsync()
+    private async Task<(long StationRows, long Rows, long RowBytes, long FileBytes)> ReadDatabaseAsync()
     {
         await using var source = NpgsqlDataSource.Create(database);
-        var tables = (string[])await ScalarAsync("SELECT array_agg(relid::regclass::text) FROM pg_stat_user_tables");
+        // The log of commands reaches its fixed limit of 10,000 rows only after 20 minutes.
+        var tables = (string[])await ScalarAsync("SELECT array_agg(relid::regclass::text) FROM pg_stat_user_tables WHERE relname <> 'cluster_event'");
+        var stationRows = (long)await ScalarAsync("SELECT count(*) FROM entity");
         var sizes = string.Join(" UNION ALL ", tables.Select(table => $"SELECT pg_column_size(one.*) AS bytes FROM {table} AS one"));
         var totals = (long[])await ScalarAsync($"SELECT ARRAY[count(*), sum(bytes), pg_database_size(current_database())] FROM ({sizes}) AS sizes");
-        return (totals[0], totals[1], totals[2]);
+        return (stationRows, totals[0], totals[1], totals[2]);
 
         async Task<object> ScalarAsync(string sql)
         {
