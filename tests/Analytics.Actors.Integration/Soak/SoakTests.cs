@@ -3,7 +3,9 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Integration.Kafka;
 using Analytics.Actors.Integration.Support;
+using Analytics.Actors.Node.History.Journal;
 using Analytics.Actors.Tests;
+using Npgsql;
 using Xunit.Abstractions;
 
 namespace Analytics.Actors.Integration.Soak;
@@ -60,6 +62,7 @@ public sealed class SoakTests(SharedKafka kafka, ITestOutputHelper output) : ICl
                 await Wait.UntilAsync(() => cluster.Reader.CountOf(Cluster.Guidance) >= due, Waiting.Timeout, cluster.State);
                 readings.Add(await resources.ReadAsync());
                 log.Write($"minute {time.Elapsed.TotalMinutes:0.0}: {Describe(readings[^1])}");
+                await ExpireDeletionEventsAsync(database);
             }
         }
         finally
@@ -73,6 +76,15 @@ public sealed class SoakTests(SharedKafka kafka, ITestOutputHelper output) : ICl
         traffic.Answers.ShouldBeGreaterThan(traffic.Records);
         (await cluster.Nodes[0].GetAsync("api/v1/dead-letters?module=evaluation_model"))!.Value.GetArrayLength().ShouldBePositive();
         RequireLevel(readings);
+    }
+
+    // The result history keeps one event of a forgotten station for seven days, and no setting shortens that time. The nodes' sweep deletes a backdated event.
+    private static async Task ExpireDeletionEventsAsync(string database)
+    {
+        await using var source = NpgsqlDataSource.Create(database);
+        await using var command = source.CreateCommand("UPDATE history_journal SET tags = $1 WHERE manifest = 'forgotten.v1'");
+        command.Parameters.Add(new NpgsqlParameter { Value = $"{EventTags.From(EventTags.Forgotten, timeMs: 0)};" });
+        await command.ExecuteNonQueryAsync();
     }
 
     private static int BatchesOf(Cluster cluster) =>
