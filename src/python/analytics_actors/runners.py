@@ -78,8 +78,8 @@ class Threads:
     def _work(self) -> None:
         take, call, write, clock = self._waiting.get, self._call, self._channel.write, time.perf_counter
         last_trace = None
-        while request := take():
-            number, payload, state, trace = request
+        # Python 3.11 specializes a running for loop, but not a while loop with a condition.
+        for number, payload, state, trace in iter(take, None):
             if trace is not last_trace:
                 _traceparent.set(last_trace := trace)
             self.running += 1
@@ -205,7 +205,7 @@ class Calls:
         self._module = module
         self._create_coroutines = functools.partial(Coroutines, channel, module.call, folders, threads, module.loop)
         self.runner: Union[Threads, Coroutines] = self._create_coroutines() if module.is_async else Threads(channel, module.call, folders, threads)
-        #: Held while ``runner`` receives a message or is replaced.
+        #: Held while ``runner`` receives messages or is replaced.
         self.lock = threading.Lock()
         self._is_stopped = False
 

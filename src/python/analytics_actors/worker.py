@@ -19,13 +19,13 @@ import signal
 import struct
 import sys
 import threading
-from typing import Any, Iterator, List, Optional, Tuple
+from typing import Any, Iterator, List, Optional, Tuple, Union
 
 from . import cleanup, debugging, losses, process
 from .errors import describe
 from .loading import LoadedModule, load_module
 from .protocol import CALL, CANCEL, CLEANUP_FAILED, FAILED, FORKED, HAS_STATE, LOSS, READY, RECALL, TRACED_CALL, split_state
-from .runners import Calls
+from .runners import Calls, Coroutines, Threads
 
 HEADER = struct.Struct("<BII")
 
@@ -66,22 +66,24 @@ class Channel:
         payload = self._incoming.read(length) if length else b""
         return (kind, number, payload) if len(payload) == length else None
 
-    def messages(self) -> Iterator[Tuple[int, int, bytes]]:
-        """Yield the messages until the pipe closes. Parsing all buffered messages at once is much faster than one read per message."""
+    def bursts(self) -> Iterator[List[Tuple[int, int, bytes]]]:
+        """Yield the messages that arrive together, until the pipe closes. Parsing all buffered messages at once is much faster than one read per message."""
         unpack, header_bytes = HEADER.unpack_from, HEADER.size
         while data := self._incoming.peek():
             start, size = 0, len(data)
+            burst = []
             while start + header_bytes <= size:
                 kind, number, length = unpack(data, start)
                 end = start + header_bytes + length
                 if end > size:
                     break
-                yield kind, number, data[start + header_bytes:end]
+                burst.append((kind, number, data[start + header_bytes:end]))
                 start = end
             if start:
                 self._incoming.read(start)
+                yield burst
             elif message := self.read():
-                yield message
+                yield [message]
 
     def write(self, kind: int, number: int, payload: bytes = b"", seconds: float = 0.0) -> None:
         message = ANSWER.pack(kind, number, int(seconds * 1e6) if seconds < SECONDS_MAX else MICROSECONDS_MAX, len(payload)) + payload
@@ -155,7 +157,9 @@ def _receive(channel: Channel, calls: Calls, module: LoadedModule, limit: thread
     # A signal must interrupt the module's code, and not this thread.
     signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())
     try:
-        _dispatch(channel, calls)
+        for burst in channel.bursts():
+            with calls.lock:
+                _dispatch(burst, calls.runner)
     except BaseException:
         sys.excepthook(*sys.exc_info())
         os._exit(1)
@@ -167,21 +171,20 @@ def _receive(channel: Channel, calls: Calls, module: LoadedModule, limit: thread
     calls.stop()
 
 
-def _dispatch(channel: Channel, calls: Calls) -> None:
-    for kind, number, payload in channel.messages():
+def _dispatch(burst: List[Tuple[int, int, bytes]], runner: Union[Threads, Coroutines]) -> None:
+    for kind, number, payload in burst:
         state = b""
         if kind & HAS_STATE:
             kind ^= HAS_STATE
             state, payload = split_state(payload)
-        with calls.lock:
-            if kind == CALL:
-                calls.runner.begin(number, payload, state)
-            elif kind == TRACED_CALL:
-                calls.runner.begin(number, payload[TRACEPARENT_BYTES:], state, payload[:TRACEPARENT_BYTES].decode("ascii"))
-            elif kind == CANCEL:
-                calls.runner.cancel(number)
-            elif kind == RECALL:
-                calls.runner.recall()
+        if kind == CALL:
+            runner.begin(number, payload, state)
+        elif kind == TRACED_CALL:
+            runner.begin(number, payload[TRACEPARENT_BYTES:], state, payload[:TRACEPARENT_BYTES].decode("ascii"))
+        elif kind == CANCEL:
+            runner.cancel(number)
+        elif kind == RECALL:
+            runner.recall()
 
 
 def __getattr__(name: str) -> Any:

@@ -24,7 +24,7 @@ public class WorkerChannelTests
             unfinished = (worker.HEADER.pack(1, 1, 8) + b"1234567")[:rng.randrange(16)]
             channel = worker.Channel.__new__(worker.Channel)
             channel._incoming = io.BufferedReader(Pieces(data + unfinished, rng))
-            assert list(channel.messages()) == sent, seed
+            assert [message for burst in channel.bursts() for message in burst] == sent, seed
         print("same")
         """;
 
