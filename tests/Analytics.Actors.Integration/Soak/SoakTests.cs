@@ -75,7 +75,16 @@ public sealed class SoakTests(SharedKafka kafka, ITestOutputHelper output) : ICl
         traffic.Deleted.ShouldBePositive();
         traffic.Answers.ShouldBeGreaterThan(traffic.Records);
         (await cluster.Nodes[0].GetAsync("api/v1/dead-letters?module=evaluation_model"))!.Value.GetArrayLength().ShouldBePositive();
+        // The latest deletions can still be in the change log.
+        (await LowestStoredStationAsync(database)).ShouldBeGreaterThan(traffic.Forgotten / 2, "A forgotten station still has a row.");
         RequireLevel(readings);
+    }
+
+    private static async Task<int> LowestStoredStationAsync(string database)
+    {
+        await using var source = NpgsqlDataSource.Create(database);
+        await using var command = source.CreateCommand("SELECT min(substring(encode(key, 'escape') FROM '^S([0-9]+)')::integer) FROM entity");
+        return (int)(await command.ExecuteScalarAsync())!;
     }
 
     // The result history keeps one event of a forgotten station for seven days, and no setting shortens that time. The nodes' sweep deletes a backdated event.

@@ -17,10 +17,13 @@ internal sealed class SoakTraffic(Cluster cluster, IAnalyticsClient client) : ID
     private readonly SourceProducer producer = new(cluster.Bootstrap, Cluster.Partitions);
     private readonly Random random = new(TestOptions.Seed);
     private readonly HttpClient http = new();
-    private int forgotten, deleted;
+    private int deleted;
 
     /// <summary>The number of records so far, which is also the lowest number of an active station.</summary>
     public int Records { get; private set; }
+
+    /// <summary>The stations below this number are forgotten.</summary>
+    public int Forgotten { get; private set; }
 
     /// <summary>The number of stations that existed when they were forgotten.</summary>
     public int Deleted => deleted;
@@ -50,10 +53,10 @@ internal sealed class SoakTraffic(Cluster cluster, IAnalyticsClient client) : ID
     {
         var silentBelow = Records - (int)(TimeSpan.FromMinutes(1) / RecordInterval);
         var route = new Uri((await through.ApiAsync())!, "api/v1/station/forget");
-        var stations = Enumerable.Range(forgotten, Math.Max(0, silentBelow - forgotten)).ToList();
+        var stations = Enumerable.Range(Forgotten, Math.Max(0, silentBelow - Forgotten)).ToList();
         await Parallel.ForEachAsync(stations, new ParallelOptions { MaxDegreeOfParallelism = 8 }, async (station, _) =>
             await Wait.UntilAsync(() => TryForgetAsync(route, station), Waiting.Timeout, cluster.State));
-        forgotten += stations.Count;
+        Forgotten += stations.Count;
     }
 
     public void Dispose()
