@@ -11,13 +11,25 @@ namespace Analytics.Actors.Core.Windows;
 /// </summary>
 public abstract class InputFragment
 {
+    // Writing a smaller object again costs less than a weak reference, which the garbage collector must finalize.
+    private const int SharedBytesMin = 1024;
+
     private WeakCache<ByteString> saved;
 
     /// <summary>
-    /// The fragment as one JSON object, which pending calls share until the next garbage collection. A window keeps its fragment long after those calls
-    /// have ended, so a strong cache would double its memory.
+    /// The fragment as one JSON object. Pending calls share a large object until the next garbage collection. A window keeps its fragment long after
+    /// those calls have ended, so a strong cache would double its memory.
     /// </summary>
-    internal ByteString Saved => saved.TryGet(out var known) ? known : saved.Set(UnsafeByteOperations.UnsafeWrap(this.ToJsonObject()));
+    internal ByteString Saved
+    {
+        get
+        {
+            if (saved.TryGet(out var known)) return known;
+            var json = UnsafeByteOperations.UnsafeWrap(this.ToJsonObject());
+            if (json.Length >= SharedBytesMin) saved.Set(json);
+            return json;
+        }
+    }
 
     /// <summary>The number of periods without a measured value, or null if the fragment is neither a grid nor a padded list.</summary>
     internal virtual int? FilledPeriods => null;

@@ -98,12 +98,23 @@ public class FragmentTests
     [Fact]
     public void A_fragment_does_not_keep_its_stored_form_alive()
     {
-        var fragment = Fragment("[1,2]");
+        var values = $"[{string.Join(',', Enumerable.Range(0, 1000))}]";
+        var fragment = Fragment(values);
         var saved = SavedFormOf(fragment);
 
         GC.Collect();
 
         saved.IsAlive.ShouldBeFalse();
+        fragment.Saved.ToStringUtf8().ShouldBe($$"""{"m":{{values}}}""");
+    }
+
+    [Fact]
+    public void A_small_stored_form_is_not_cached()
+    {
+        var fragment = Fragment("[1,2]");
+        var saved = fragment.Saved;
+
+        fragment.Saved.ShouldNotBeSameAs(saved);
         fragment.Saved.ToStringUtf8().ShouldBe("""{"m":[1,2]}""");
     }
 
