@@ -11,22 +11,25 @@ namespace Analytics.Actors.Core.Windows;
 /// </summary>
 public abstract class InputFragment
 {
-    // Writing a smaller object again costs less than a weak reference, which the garbage collector must finalize.
-    private const int SharedBytesMin = 1024;
+    // Below this size, the memory that a weak reference saves is not worth its CPU time.
+    private const int LargeBytesMin = 1024;
 
-    private WeakCache<ByteString> saved;
+    private ByteString? savedSmall;
+    private WeakCache<ByteString> savedLarge;
 
     /// <summary>
-    /// The fragment as one JSON object. Pending calls share a large object until the next garbage collection. A window keeps its fragment long after
-    /// those calls have ended, so a strong cache would double its memory.
+    /// The fragment as one JSON object, which pending calls share. A window keeps its fragment long after those calls have ended, so a large object is
+    /// cached only until the next garbage collection.
     /// </summary>
     internal ByteString Saved
     {
         get
         {
-            if (saved.TryGet(out var known)) return known;
+            if (savedSmall is { } small) return small;
+            if (savedLarge.TryGet(out var large)) return large;
             var json = UnsafeByteOperations.UnsafeWrap(this.ToJsonObject());
-            if (json.Length >= SharedBytesMin) saved.Set(json);
+            if (json.Length >= LargeBytesMin) savedLarge.Set(json);
+            else savedSmall = json;
             return json;
         }
     }

@@ -96,7 +96,7 @@ public class FragmentTests
     }
 
     [Fact]
-    public void A_fragment_does_not_keep_its_stored_form_alive()
+    public void A_large_fragment_does_not_keep_its_stored_form_alive()
     {
         var values = $"[{string.Join(',', Enumerable.Range(0, 1000))}]";
         var fragment = Fragment(values);
@@ -109,12 +109,14 @@ public class FragmentTests
     }
 
     [Fact]
-    public void A_small_stored_form_is_not_cached()
+    public void A_small_fragment_keeps_its_stored_form()
     {
         var fragment = Fragment("[1,2]");
-        var saved = fragment.Saved;
+        var saved = SavedFormOf(fragment);
 
-        fragment.Saved.ShouldNotBeSameAs(saved);
+        GC.Collect();
+
+        fragment.Saved.ShouldBeSameAs(saved.Target);
         fragment.Saved.ToStringUtf8().ShouldBe("""{"m":[1,2]}""");
     }
 
