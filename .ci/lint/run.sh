@@ -9,7 +9,7 @@ usage() {
   cat <<'END'
 Run flake8 on Python files, mypy on Python files other than tests, and ESLint on JavaScript files. Files in .ci/lint/exempt.txt are left out.
 
-The script offers to install flake8, mypy, nodejs and npm with apt-get. If one is missing, the script skips the linters.
+The script needs Node.js 26 or later, and offers to install flake8 and mypy with apt-get. If one is missing, the script skips the linters.
 It installs ESLint with npm into .run/lint.
 Exit codes: 0 no findings, 1 findings, 2 bad arguments or a failed installation of ESLint.
 END
@@ -18,6 +18,11 @@ END
 
 offer_packages "${lint_packages[@]}"
 can_check "linters" "${lint_packages[@]}" || exit 0
+node_version=$(node -p 'parseInt(process.versions.node)' 2>/dev/null)
+if [ "${node_version:-0}" -lt 26 ]; then
+  skip "linters" "needs Node.js 26 or later with npm, from https://nodejs.org"
+  exit 0
+fi
 
 # ESLint comes from npm, because Debian 12 has ESLint 6, which predates the operators ?. and ?? of the dashboard.
 tools=$root/.run/lint

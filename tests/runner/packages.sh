@@ -19,7 +19,6 @@ have_package() { # have_package PACKAGE: looks for its content, so that a progra
     dbus) have_command dbus-daemon ;;
     iproute2) have_command ip ;;
     nftables) have_command nft ;;
-    nodejs) have_command node ;;
     procps) have_command pgrep ;;
     prometheus) have_command promtool ;;
     systemd) have_command systemctl ;;
@@ -63,7 +62,7 @@ can_check() { # can_check WHAT PACKAGE...: reports the check as skipped, and fai
 # shellcheck disable=SC2034
 {
   deployment_packages=(jq nginx openssl prometheus shellcheck yamllint)
-  lint_packages=(flake8 mypy nodejs npm)
+  lint_packages=(flake8 mypy)
   website_packages=(mkdocs mkdocs-material python3-pymdownx)
   service_packages=(curl dbus iproute2 postgresql procps python3 sqlite3 systemd)
 }
