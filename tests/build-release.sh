@@ -38,16 +38,24 @@ trap 'rm -rf "$work"' EXIT
 # A vulnerability that was published after the release must not fail its build.
 export MSBUILDDISABLENODEREUSE=1 UseSharedCompilation=false RunAnalyzers=false NuGetAudit=false
 
+# The current SDK builds a release, but the build contains the runtime for which the release was written.
+build_with_runtime() { # build_with_runtime PROJECT
+  dotnet_build "$1" --self-contained --use-current-runtime -p:AppendRuntimeIdentifierToOutputPath=false -p:RestoreLockedMode=false
+}
+
 check_out() { # check_out COMMIT FOLDER
   git -C "$root" cat-file -e "$1^{commit}" 2>/dev/null \
     || fail_missing "the commit $1. Run the tests in a git clone with the whole history (git fetch --unshallow)."
   # Early releases take their version from the git history.
   git clone --quiet --shared --no-checkout "$root" "$2"
   git -C "$2" checkout --quiet --detach "$1"
+  # These files name the required SDK.
+  cp "$root/global.json" "$2"
+  cp "$root/deploy/scripts/requirements.sh" "$2/deploy/scripts"
 }
 
 publish() { # publish SOURCE FOLDER
-  (cd "$1" && dotnet_build src/Analytics.Actors.Workshop && deploy/scripts/build.sh) >&2
+  (cd "$1" && build_with_runtime src/Analytics.Actors.Workshop && deploy/scripts/build.sh) >&2
   mkdir "$2"
   cp -r "$1/.run/build" "$2/build"
   copy_workshop "$1" "$2/workshop"
@@ -56,8 +64,8 @@ publish() { # publish SOURCE FOLDER
 build() { # build SOURCE FOLDER
   local project=$1/src/Analytics.Actors.Tool
   [ -d "$project" ] || project=$1/src/Analytics.Actors.Node
-  (cd "$1" && dotnet_build "$project") >&2
-  cp -r "$project/bin/Release/net10.0" "$2"
+  (cd "$1" && build_with_runtime "$project") >&2
+  cp -r "$project"/bin/Release/net* "$2"
 }
 
 provide() { # provide publish|build COMMIT FOLDER: the folder appears only when it is complete

@@ -30,7 +30,7 @@ jobs:
       image: debian:12
       options: --privileged --init
     steps:
-      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates curl git libicu72
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates curl git libatomic1 libicu72
       - uses: actions/checkout@v4
         with:
           # The upgrade tests build the last release from the history.
@@ -38,7 +38,10 @@ jobs:
       - run: git config --global --add safe.directory '*'
       - uses: actions/setup-dotnet@v4
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       - uses: actions/setup-go@v5
         with:
           go-version: stable

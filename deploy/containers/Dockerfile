@@ -1,7 +1,7 @@
 # syntax=docker/dockerfile:1
 # The image of one node (see docs/deployment.md#docker-compose). Build it from the repository root:
 # docker build -f deploy/containers/Dockerfile -t analytics-actors .
-FROM --platform=$BUILDPLATFORM mcr.microsoft.com/dotnet/sdk:10.0 AS build
+FROM --platform=$BUILDPLATFORM mcr.microsoft.com/dotnet/sdk:11.0 AS build
 ARG TARGETARCH
 WORKDIR /source
 COPY . .

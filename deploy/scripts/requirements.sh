@@ -7,10 +7,10 @@ fail_missing() {
 }
 
 require_dotnet() {
-  command -v dotnet >/dev/null 2>&1 || fail_missing "the .NET SDK 10 (dotnet is not on the PATH). See https://learn.microsoft.com/dotnet/core/install/linux"
+  command -v dotnet >/dev/null 2>&1 || fail_missing "the .NET SDK 11 (dotnet is not on the PATH). See https://learn.microsoft.com/dotnet/core/install/linux"
   case "$(cd "${root:-.}" && dotnet --version 2>/dev/null)" in
-    10.*) ;;
-    *) fail_missing "the .NET SDK 10. Installed SDKs: $(dotnet --list-sdks 2>/dev/null | tr '\n' ' ')" ;;
+    11.*) ;;
+    *) fail_missing "the .NET SDK 11. Installed SDKs: $(dotnet --list-sdks 2>/dev/null | tr '\n' ' ')" ;;
   esac
 }
 

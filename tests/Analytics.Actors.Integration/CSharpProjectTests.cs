@@ -7,10 +7,20 @@ namespace Analytics.Actors.Integration;
 /// <summary>Builds C# modules with the SDK and real packages, as users do, and runs them with the program.</summary>
 public sealed class CSharpProjectTests : IDisposable
 {
-    private const string NewerJson = """<PackageReference Include="System.Text.Json" Version="11.0.0" />""";
-    private const string NewerHttp = """
-        <PackageReference Include="Microsoft.Extensions.Http" Version="11.0.0" />
-        <Using Include="Microsoft.Extensions.DependencyInjection;Microsoft.Extensions.Logging" />
+    private const string Framework = "net11.0", LastReleaseFramework = "net10.0";
+    private const string ExtensionUsings = """<Using Include="Microsoft.Extensions.DependencyInjection;Microsoft.Extensions.Logging" />""";
+    private const string CountingModule = """
+        public sealed class Own : SynchronousModule
+        {
+            private readonly ILogger log = LoggerFactory.Create(_ => { }).CreateLogger("own");
+            public override string Name => "m";
+            public override ModuleResult Call(ModuleInput input, CancellationToken cancellation)
+            {
+                var count = input.State.IsEmpty ? 1 : JsonSerializer.Deserialize<Dictionary<string, int>>(input.State.Span)["count"] + 1;
+                var value = $"{count} {typeof(JsonSerializer).Assembly.GetName().Version.Major} {log.GetType().Assembly.GetName().Version.Major}";
+                return ModuleResult.FromJson(JsonSerializer.SerializeToUtf8Bytes(new { value })).WithState(JsonSerializer.SerializeToUtf8Bytes(new { count }));
+            }
+        }
         """;
 
     private readonly TestFolder folder = new();
@@ -23,29 +33,26 @@ public sealed class CSharpProjectTests : IDisposable
     [ReleaseFact, Trait(Tier.Trait, Tier.Gate)]
     public async Task A_module_of_the_last_release_keeps_its_own_libraries_its_results_and_its_version()
     {
+        const string Logging = """<PackageReference Include="Microsoft.Extensions.Logging" Version="10.0.0" />""";
         var release = Releases.Programs[^1];
-        await BuildAsync(NewerJson + NewerHttp + CoreIn(Path.GetDirectoryName(release)!), """
-            public sealed class Own : SynchronousModule
-            {
-                private readonly ILogger log = LoggerFactory.Create(_ => { }).CreateLogger("own");
-                public override string Name => "m";
-                public override ModuleResult Call(ModuleInput input, CancellationToken cancellation)
-                {
-                    var count = input.State.IsEmpty ? 1 : JsonSerializer.Deserialize<Dictionary<string, int>>(input.State.Span)["count"] + 1;
-                    var value = $"{count} {typeof(JsonSerializer).Assembly.GetName().Version.Major} {log.GetType().Assembly.GetName().Version.Major}";
-                    return ModuleResult.FromJson(JsonSerializer.SerializeToUtf8Bytes(new { value })).WithState(JsonSerializer.SerializeToUtf8Bytes(new { count }));
-                }
-            }
-            """);
+        await BuildAsync(Logging + ExtensionUsings + CoreIn(Path.GetDirectoryName(release)!), CountingModule, LastReleaseFramework);
         var now = await TraceAsync("Own");
-        now.Values.ShouldBe(["1 11 11", "2 11 11", "3 11 11"], now.Errors);
+        now.Values.ShouldBe([.. Enumerable.Range(1, 3).Select(count => $"{count} {Environment.Version.Major} 10")], now.Errors);
         now.Version.ShouldBe((await TraceAsync("Own", release)).Version);
+    }
+
+    [Fact, Trait(Tier.Trait, Tier.Gate)]
+    public async Task A_module_keeps_newer_libraries_whose_types_do_not_reach_the_node()
+    {
+        await BuildAsync(Newer(NewerLibraries.Json, NewerLibraries.Http) + ExtensionUsings + CoreIn(AppContext.BaseDirectory), CountingModule);
+        var run = await TraceAsync("Own");
+        run.Values.ShouldBe([.. Enumerable.Range(1, 3).Select(count => $"{count} {NewerLibraries.Major} {NewerLibraries.Major}")], run.Errors);
     }
 
     [Fact, Trait(Tier.Trait, Tier.Gate)]
     public async Task Newer_libraries_are_replaced_where_their_types_reach_the_node()
     {
-        await BuildAsync(NewerJson + NewerHttp + CoreIn(AppContext.BaseDirectory), """
+        await BuildAsync(Newer(NewerLibraries.Json, NewerLibraries.Http) + ExtensionUsings + CoreIn(AppContext.BaseDirectory), """
             public sealed record Input([property: System.Text.Json.Serialization.JsonPropertyName("seq")] int Number);
             public sealed class Plain(ILogger<Plain> log, IHttpClientFactory clients)
             {
@@ -70,18 +77,19 @@ public sealed class CSharpProjectTests : IDisposable
         plain.Values.ShouldBe(["1", "2", "3"], plain.Errors);
         plain.Errors.ShouldContain("Module m (station S1) printed: solving");
         plain.Errors.ShouldContain("Module m (station S1): Waiting 100 s");
-        (await RunAsync(null, 0, "config", "check")).Errors.ShouldMatch(@"warning: .*System.Text.Json \(10.0.0 in the node, 11.0.0 in the module\)");
+        (await RunAsync(null, 0, "config", "check")).Errors
+            .ShouldMatch($@"warning: .*System.Text.Json \({Environment.Version.Major}.0.0 in the node, {NewerLibraries.Major}.0.0 in the module\)");
     }
 
     [Fact, Trait(Suite.Trait, Suite.Scenarios)]
     public async Task A_plain_class_that_needs_the_newer_library_is_rejected()
     {
-        await BuildAsync(NewerJson, """
+        await BuildAsync(Newer(NewerLibraries.Json), """
             public sealed record Input(int Seq);
-            public sealed class Plain { public object Call(Input input) => new { Value = JsonNamingPolicy.PascalCase.ConvertName("a") }; }
+            public sealed class Plain { public object Call(Input input) => new { Value = JsonNamingPolicy.TrainCaseUpper.ConvertName("a") }; }
             """);
         Declare("Plain");
-        (await RunAsync(null, 2, "config", "check")).Errors.ShouldMatch("System.Text.Json .* needs a newer one.*PascalCase");
+        (await RunAsync(null, 2, "config", "check")).Errors.ShouldMatch("System.Text.Json .* needs a newer one.*TrainCaseUpper");
     }
 
     [Fact, Trait(Suite.Trait, Suite.Scenarios)]
@@ -122,15 +130,17 @@ public sealed class CSharpProjectTests : IDisposable
     private static string CoreIn(string program) =>
         $"""<Reference Include="{program}/Analytics.Actors.Core.dll" Private="false" /><Using Include="Analytics.Actors.Core.Modules" />""";
 
-    private static string Project(string items) => $"""
+    private static string Project(string items, string framework = Framework) => $"""
         <Project Sdk="Microsoft.NET.Sdk">
           <PropertyGroup>
-            <TargetFramework>net10.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings><EnableDynamicLoading>true</EnableDynamicLoading>
+            <TargetFramework>{framework}</TargetFramework><ImplicitUsings>enable</ImplicitUsings><EnableDynamicLoading>true</EnableDynamicLoading>
             <RunAnalyzers>false</RunAnalyzers><NuGetAudit>false</NuGetAudit>
           </PropertyGroup>
           <ItemGroup>{items}</ItemGroup>
         </Project>
         """;
+
+    private string Newer(params string[] libraries) => NewerLibraries.Write(folder.File("libraries"), libraries);
 
     private void Write(string file, string text)
     {
@@ -141,9 +151,9 @@ public sealed class CSharpProjectTests : IDisposable
     private void Declare(string type) =>
         Write("pipeline.json", $$"""{ "topics": { "T": {} }, "modules": { "m": { "topics": ["T"], "code": "csharp:M/bin/M.dll#{{type}}" } } }""");
 
-    private async Task BuildAsync(string items, string code)
+    private async Task BuildAsync(string items, string code, string framework = Framework)
     {
-        Write("modules/M/M.csproj", Project(items));
+        Write("modules/M/M.csproj", Project(items, framework));
         Write("modules/M/M.cs", $"using System.Text.Json;\n{code}");
         await RunAsync("dotnet", 0, "build", "modules/M", "-o", "modules/M/bin", "--disable-build-servers");
     }

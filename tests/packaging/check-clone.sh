@@ -32,11 +32,11 @@ install_from_git() { TMPDIR=$work PublishReadyToRun=false pip_install "$work/ven
 
 copies_data_files() { # even if a file is older than the program
   touch -d yesterday "$clone/cluster-config/modules/data.txt"
-  has "$clone/analytics COMMAND" "$clone/analytics" --help && [ -f "$clone/src/Analytics.Actors.Tool/bin/Release/net10.0/cluster-config/modules/data.txt" ]
+  has "$clone/analytics COMMAND" "$clone/analytics" --help && [ -f "$clone/src/Analytics.Actors.Tool/bin/Release/net11.0/cluster-config/modules/data.txt" ]
 }
 
 is_precompiled() { # Native code more than doubles the size of an assembly.
-  [ "$(wc -c <"$1")" -gt "$((2 * $(wc -c <"$clone/src/Analytics.Actors.Engine/bin/Release/net10.0/${1##*/}")))" ]
+  [ "$(wc -c <"$1")" -gt "$((2 * $(wc -c <"$clone/src/Analytics.Actors.Engine/bin/Release/net11.0/${1##*/}")))" ]
 }
 
 runs_the_readme_example() (

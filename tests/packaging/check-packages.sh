@@ -60,14 +60,14 @@ install_workshop() { # runs the command that the tool prints
 
 # build.sh has already compiled the libraries, and the tool for this platform.
 compiles_nothing_again() {
-  ! find "$root"/src/Analytics.Actors.{Core,Engine,Charging,Kafka,Storage,Samples,Node}/obj/Release "$root/src/Analytics.Actors.Tool/obj/Release/net10.0/$runtime" \
+  ! find "$root"/src/Analytics.Actors.{Core,Engine,Charging,Kafka,Storage,Samples,Node}/obj/Release "$root/src/Analytics.Actors.Tool/obj/Release/net11.0/$runtime" \
     -name '*.dll' -newer "$work/started" 2>&1 | grep .
 }
 
 has_documentation() {
   local library
   for library in Core Engine Charging Kafka Storage Node; do
-    has "lib/net10.0/Analytics.Actors.$library.xml" python3 -m zipfile -l "$work/packages/Analytics.Actors.$library".*.nupkg || return
+    has "lib/net11.0/Analytics.Actors.$library.xml" python3 -m zipfile -l "$work/packages/Analytics.Actors.$library".*.nupkg || return
   done
 }
 
@@ -87,7 +87,7 @@ tests_the_sample() (
     && dotnet add Service package Analytics.Actors.Node --version "$(version_of Analytics.Actors.Node)" --no-restore \
     && mkdir Tests && cp "$root"/tests/Analytics.Actors.Sample.Tests/*.cs Tests || return
   {
-    echo '<Project Sdk="Microsoft.NET.Sdk"><PropertyGroup><TargetFramework>net10.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings></PropertyGroup>'
+    echo '<Project Sdk="Microsoft.NET.Sdk"><PropertyGroup><TargetFramework>net11.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings></PropertyGroup>'
     echo '<ItemGroup><ProjectReference Include="../Service/Service.csproj" />'
     grep -E '"(Akka.TestKit.Xunit2|Microsoft.NET.Test.Sdk|xunit|xunit.runner.visualstudio)"' "$root/Directory.Packages.props" | sed 's/PackageVersion/PackageReference/'
     echo '</ItemGroup></Project>'

@@ -34,7 +34,7 @@ skip() { echo "skipped  $1: $2"; } # skip WHAT REASON
 # Benchmarks start dozens of nodes. A copy of the workshop gets the libraries that the self-contained build has compiled ahead of time.
 copy_workshop() { # copy_workshop CHECKOUT FOLDER
   local library
-  cp -rT "$1/src/Analytics.Actors.Workshop/bin/Release/net10.0" "$2" || return
+  cp -rT "$1"/src/Analytics.Actors.Workshop/bin/Release/net* "$2" || return
   for library in "$2"/*.dll; do
     [ ! -f "$1/.run/build/${library##*/}" ] || cp "$1/.run/build/${library##*/}" "$library" || return
   done

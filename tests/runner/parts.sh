@@ -35,7 +35,7 @@ build_programs() {
 python_tests() { nice -n 19 python3 -B -m unittest discover -v "$1"; }
 
 # The simulator has no timeouts, so it uses the CPU time that other steps leave idle.
-simulate() { DOTNET_GCgen0size=0x4000000 nice -n 19 dotnet tests/Analytics.Actors.Simulation/bin/Release/net10.0/Analytics.Actors.Simulation.dll "$@"; }
+simulate() { DOTNET_GCgen0size=0x4000000 nice -n 19 dotnet tests/Analytics.Actors.Simulation/bin/Release/net11.0/Analytics.Actors.Simulation.dll "$@"; }
 
 static_checks() {
   step deploy "deployment files and shell scripts" tests/packaging/check-deployment.sh

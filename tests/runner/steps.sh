@@ -59,7 +59,7 @@ run_assembly() { # run_assembly ID ASSEMBLY FILTER [SETTING]...: runs the matchi
 
 run_tests() { # run_tests NAME PROJECT FILTER [SETTING]...
   local id=tests-${1// /-}
-  step "$id" "$1 tests" run_assembly "$id" "tests/$2/bin/Release/net10.0/$2.dll" "${@:3}"
+  step "$id" "$1 tests" run_assembly "$id" "tests/$2/bin/Release/net11.0/$2.dll" "${@:3}"
 }
 
 # Call this when no other step runs. A test is repeated at most once, because each step has its own id.

@@ -15,7 +15,7 @@ STUBS = {
     "apt-get": 'echo "$*" >>apt-calls; [ ! -f apt-fails ]',
     "sudo": '"$@"',
     # The failed build ends the run, and shows that the run got past the installation.
-    "dotnet": 'case $1 in --version) echo 10.0.100 ;; *) echo "the build has started"; exit 1 ;; esac',
+    "dotnet": 'case $1 in --version) echo 11.0.100 ;; *) echo "the build has started"; exit 1 ;; esac',
 }
 
 

@@ -6,6 +6,7 @@ using Analytics.Actors.Charging.Metering;
 using Analytics.Actors.Charging.Ocpp;
 using Analytics.Actors.Charging.Reliability;
 using Analytics.Actors.Core.Charging.Reliability;
+using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records.Timestamps;
@@ -204,10 +205,10 @@ internal sealed class OcppItems(IReadOnlyList<TopicConfiguration> views) : ISamp
         return buffer.WrittenSpan;
     }
 
-    // Formatting a decimal is several times as fast as finding the shortest form of a double.
+    // The shortest form of a double would show the binary error of a sum.
     private void WriteNumber(ReadOnlySpan<byte> name, double value)
     {
-        if (Math.Abs(value) < 1e12) Writer.WriteNumber(name, (decimal)value);
+        if (Math.Abs(value) < 1e12) Writer.WriteNumber(name, DecimalNumber.Of(value));
     }
 
     private void WriteLocal(ReadOnlySpan<byte> name, long utcMs, LocalClock clock)

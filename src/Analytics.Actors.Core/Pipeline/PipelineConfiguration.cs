@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Core.Pipeline;
@@ -293,11 +294,16 @@ internal sealed record NumberRules(double? Min, double? Max, IReadOnlyList<doubl
     {
         isBeyond = false;
         if (None.Contains(number)) return double.NaN;
-        // Decimal arithmetic avoids binary rounding errors, so 12345.6 W becomes exactly 12.3456 kW.
-        if (Scale != 1) number = Math.Abs(number) < 1e15 && Math.Abs(Scale) is < 1e9 and > 1e-9
-            ? (double)((decimal)number * (decimal)Scale) : number * Scale;
+        if (Scale != 1) number = Scaled(number);
         isBeyond = number < Min || number > Max;
         return isBeyond ? double.NaN : number;
+    }
+
+    // Decimal arithmetic avoids binary rounding errors, so 12345.6 W becomes exactly 12.3456 kW.
+    private double Scaled(double number)
+    {
+        var fitsDecimal = Math.Abs(number) < DecimalNumber.Limit && Math.Abs(Scale) is < 1e9 and > 1e-9;
+        return fitsDecimal ? (double)(DecimalNumber.Of(number) * DecimalNumber.Of(Scale)) : number * Scale;
     }
 }
 

@@ -162,7 +162,7 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
 
     private bool EndsApplication => host.BackgroundServiceExceptionBehavior == BackgroundServiceExceptionBehavior.StopHost;
 
-    // Without an exit code, the host would exit successfully and the supervisor would not restart the process.
+    // An application that catches the exception of its host would otherwise exit successfully, and the supervisor would not restart it.
     private InvalidOperationException Failed(string reason)
     {
         if (EndsApplication) Environment.ExitCode = 1;

@@ -20,7 +20,8 @@ internal interface IRowWriter : IDisposable
 
 internal sealed class CsvRows(string path) : IRowWriter
 {
-    private readonly CsvWriter csv = new(new StreamWriter(path), CsvDialect.Format);
+    // Complete fills the rows that were written before the last column appeared.
+    private readonly CsvWriter csv = CsvWriter.Create(File.Create(path), CsvDialect.Format with { ValidateFieldCount = false });
     private string[] header = [];
     private bool hasGrown;
 
@@ -47,14 +48,15 @@ internal sealed class CsvRows(string path) : IRowWriter
         if (!hasGrown) return;
         var narrow = path + ".narrow";
         File.Move(path, narrow);
-        using var reader = new StreamReader(
-            new FileStream(narrow, FileMode.Open, FileAccess.Read, FileShare.None, 4096, FileOptions.DeleteOnClose));
-        using var parser = new CsvParser(reader, CsvDialect.Format);
-        using var wide = new CsvWriter(new StreamWriter(path), CsvDialect.Format);
-        for (var isHeader = true; parser.Read(); isHeader = false)
+        using var rows = CsvReader.Create(
+            new FileStream(narrow, FileMode.Open, FileAccess.Read, FileShare.None, 4096, FileOptions.DeleteOnClose),
+            new CsvReaderOptions { Separator = CsvDialect.Format.Separator });
+        using var wide = CsvWriter.Create(File.Create(path), CsvDialect.Format);
+        WriteRow(wide, header);
+        while (rows.Read())
         {
             cancellation.ThrowIfCancellationRequested();
-            WriteRow(wide, isHeader ? header : parser.Record!.Concat(Enumerable.Repeat("", header.Length - parser.Count)));
+            WriteRow(wide, rows.Current.ToArray().Concat(Enumerable.Repeat("", header.Length - rows.FieldCount)));
         }
     }
 
@@ -63,7 +65,7 @@ internal sealed class CsvRows(string path) : IRowWriter
     private static void WriteRow(CsvWriter writer, IEnumerable<string> cells)
     {
         foreach (var cell in cells) writer.WriteField(cell);
-        writer.NextRecord();
+        writer.EndRecord();
     }
 }
 

@@ -38,7 +38,7 @@ internal static class HistoryCsv
         List<string> names = [.. Leading];
         root!.Number("result", names);
         using var line = new StringWriter();
-        using var csv = new CsvWriter(line, CsvDialect.Format);
+        using var csv = CsvWriter.Create(line, CsvDialect.Format);
         await WriteRowAsync(names.Select(SpreadsheetText.AsText)).ConfigureAwait(false);
         foreach (var entry in entries)
         {
@@ -59,7 +59,8 @@ internal static class HistoryCsv
         async Task WriteRowAsync(IEnumerable<string?> cells)
         {
             foreach (var cell in cells) csv.WriteField(cell ?? "");
-            await csv.NextRecordAsync().ConfigureAwait(false);
+            csv.EndRecord();
+            await csv.FlushAsync().ConfigureAwait(false);
             await output.WriteAsync(line.ToString()).ConfigureAwait(false);
             line.GetStringBuilder().Clear();
         }

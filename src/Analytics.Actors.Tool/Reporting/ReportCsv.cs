@@ -1,4 +1,3 @@
-using System.Text;
 using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Node.Configuration;
@@ -155,10 +154,9 @@ internal sealed class ReportCsv : IDisposable
     private CsvWriter Begin(PendingFile file, string[] columns)
     {
         // Without a byte order mark, Excel does not read a file as UTF-8.
-        var csv = new CsvWriter(
-            new StreamWriter(file.TemporaryPath, append: false, new UTF8Encoding(isForSpreadsheet)), CsvDialect.Format);
+        var csv = CsvWriter.Create(File.Create(file.TemporaryPath), CsvDialect.Format with { WriteByteOrderMark = isForSpreadsheet });
         foreach (var column in columns) csv.WriteField(column);
-        csv.NextRecord();
+        csv.EndRecord();
         return csv;
     }
 
@@ -169,7 +167,7 @@ internal sealed class ReportCsv : IDisposable
             switch (cell is IEnumerable<string> list ? string.Join(';', list) : cell)
             {
                 case string { Length: > 0 } text:
-                    csv.WriteField(isForSpreadsheet ? SpreadsheetText.AsFormula(text) : SpreadsheetText.AsText(text), shouldQuote: true);
+                    csv.WriteField(isForSpreadsheet ? SpreadsheetText.AsFormula(text) : SpreadsheetText.AsText(text), CsvQuoting.Always);
                     break;
                 case DateTimeOffset time:
                     csv.WriteField(CsvCells.Time(time.ToUnixTimeMilliseconds()));
@@ -180,6 +178,6 @@ internal sealed class ReportCsv : IDisposable
             }
         }
 
-        csv.NextRecord();
+        csv.EndRecord();
     }
 }

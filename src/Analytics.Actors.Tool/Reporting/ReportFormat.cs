@@ -1,4 +1,5 @@
 using System.Globalization;
+using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Tool.Terminal;
 
@@ -99,5 +100,5 @@ internal static class ReportFormat
         $"{Local(report.FromMs, report.Zone)} to {Local(report.ToMs, report.Zone)} ({report.Zone.Text})";
 
     private static double? RoundDown(double? share, int digits) =>
-        share is { } known ? (double)Math.Round((decimal)known, digits, MidpointRounding.ToZero) : null;
+        share is { } known ? (double)Math.Round(DecimalNumber.Of(known), digits, MidpointRounding.ToZero) : null;
 }

@@ -33,7 +33,7 @@ internal sealed class SoakProject : IDisposable
         var project = new SoakProject();
         await project.WriteAsync("pipeline.json", Pipeline);
         await project.WriteAsync("source/Guidance.csproj", """
-            <Project Sdk="Microsoft.NET.Sdk"><PropertyGroup><TargetFramework>net10.0</TargetFramework></PropertyGroup></Project>
+            <Project Sdk="Microsoft.NET.Sdk"><PropertyGroup><TargetFramework>net11.0</TargetFramework></PropertyGroup></Project>
             """);
         await project.WriteAsync("source/Guidance.cs", """
             public sealed record Input(double Calls);

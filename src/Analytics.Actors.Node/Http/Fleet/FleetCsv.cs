@@ -1,5 +1,6 @@
 using System.Text;
 using Analytics.Actors.Core.Charging.Reliability;
+using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Texts;
 using static Analytics.Actors.Node.Texts.CsvCells;
@@ -36,7 +37,7 @@ internal static class FleetCsv
 
     private static string Flag(bool isSet) => isSet ? "true" : "false";
 
-    private static string Uptime(double? uptime) => Number(uptime is { } known ? Math.Round((decimal)known, 6, MidpointRounding.ToZero) : null);
+    private static string Uptime(double? uptime) => Number(uptime is { } known ? Math.Round(DecimalNumber.Of(known), 6, MidpointRounding.ToZero) : null);
 
     private static string? Minutes(FleetGun gun, long ms) =>
         gun is { Current: null, Figures.Plain.ObservedMs: 0 } ? null : Number(Math.Round((decimal)ms / Milliseconds.MinuteMs, 2));

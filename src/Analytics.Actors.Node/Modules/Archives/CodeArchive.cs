@@ -1,5 +1,4 @@
 using System.IO.Compression;
-using System.IO.Hashing;
 using System.Security.Cryptography;
 
 namespace Analytics.Actors.Node.Modules.Archives;
@@ -117,22 +116,19 @@ internal static class CodeArchive
         }
     }
 
-    // The library verifies neither the checksum nor the length of an entry.
+    // The library verifies the checksum only if the entry has its declared length.
     private static void Extract(ZipArchiveEntry entry, string path, byte[] buffer, CancellationToken cancellation)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);
         using var source = entry.Open();
         using var target = new FileStream(path, FileMode.CreateNew, FileAccess.Write);
-        var checksum = new Crc32();
         for (int count; target.Position <= entry.Length && (count = source.Read(buffer)) > 0;)
         {
             cancellation.ThrowIfCancellationRequested();
-            checksum.Append(buffer.AsSpan(0, count));
             target.Write(buffer, 0, count);
         }
 
-        if (target.Position != entry.Length || checksum.GetCurrentHashAsUInt32() != entry.Crc32)
-            throw new InvalidDataException($"The checksum or the length of {Quote(entry.FullName)} is wrong.");
+        if (target.Position != entry.Length) throw new InvalidDataException($"The length of {Quote(entry.FullName)} is wrong.");
         if (!OperatingSystem.IsWindows() && ((entry.ExternalAttributes >> 16) & OwnerExecutes) != 0)
             File.SetUnixFileMode(target.SafeFileHandle, File.GetUnixFileMode(target.SafeFileHandle) | UnixFileMode.UserExecute);
     }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Tool.Reporting;
 using Analytics.Actors.Tool.Terminal;
 using static Analytics.Actors.Tool.Terminal.Tables;
@@ -113,5 +114,5 @@ internal static class FleetText
 
     // The value is rounded down, so that an uptime just below a target is not printed as the target.
     private static string? Percent(JsonNode? fraction) =>
-        fraction is null ? null : (decimal.Floor((decimal)Number(fraction) * 10_000) / 100).ToString("0.00'%'", CultureInfo.InvariantCulture);
+        fraction is null ? null : (decimal.Floor(DecimalNumber.Of(Number(fraction)) * 10_000) / 100).ToString("0.00'%'", CultureInfo.InvariantCulture);
 }

@@ -175,5 +175,5 @@ internal sealed class ChargerPayloads(ChargerModel model, long clockErrorMs)
 
     private static JsonObject IdToken(string idTag) => new() { ["idToken"] = idTag, ["type"] = "ISO14443" };
 
-    private static decimal Whole(double value) => (decimal)Math.Round(value);
+    private static decimal Whole(double value) => (long)Math.Round(value);
 }

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.IO.Compression;
-using System.IO.Hashing;
 using System.Text;
 using System.Text.RegularExpressions;
 using System.Xml;
@@ -106,18 +105,18 @@ internal sealed partial class XmlPart : IDisposable
     {
         using var content = entry.Open();
         var buffer = new byte[ChunkBytes];
-        // ZipArchive does not verify the checksum, so a damaged digit would become a wrong number.
-        var checksum = new Crc32();
+        var length = 0L;
         while (content.Read(buffer) is > 0 and var count)
         {
             cancellation.ThrowIfCancellationRequested();
             nodeBytes += count;
             if (nodeBytes > NodeBytesMax) throw TooLong();
-            checksum.Append(buffer.AsSpan(0, count));
+            length += count;
             yield return count == buffer.Length ? buffer : buffer[..count];
         }
 
-        if (checksum.GetCurrentHashAsUInt32() != entry.Crc32) throw new InvalidDataException($"wrong checksum of {part}");
+        // ZipArchive verifies the checksum only if the entry has its declared length. A damaged digit must not become a wrong number.
+        if (length != entry.Length) throw new InvalidDataException($"wrong length of {part}");
     }
 
     private BadArgumentsException TooLong() =>

@@ -81,8 +81,8 @@ public class ScreenTests
 
     [Theory]
     [InlineData(null, null, "analytics cluster status")]
-    [InlineData(null, "/home/anna/.dotnet/tools/.store/analytics.actors.tool/1.0.0/tools/net10.0/linux-x64/", "analytics cluster status")]
-    [InlineData(null, "/home/anna/.nuget/packages/analytics.actors.tool.linux-x64/1.0.0/tools/net10.0/linux-x64/", "dotnet analytics cluster status")]
+    [InlineData(null, "/home/anna/.dotnet/tools/.store/analytics.actors.tool/1.0.0/tools/net11.0/linux-x64/", "analytics cluster status")]
+    [InlineData(null, "/home/anna/.nuget/packages/analytics.actors.tool.linux-x64/1.0.0/tools/net11.0/linux-x64/", "dotnet analytics cluster status")]
     [InlineData("./analytics", null, "./analytics cluster status")]
     [InlineData("/usr/local/bin/analytics", null, "analytics cluster status")]
     [InlineData("/opt/clone/analytics", null, "/opt/clone/analytics cluster status")]

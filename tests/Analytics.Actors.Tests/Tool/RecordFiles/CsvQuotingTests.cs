@@ -1,8 +1,7 @@
-using System.Globalization;
 using Analytics.Actors.Node.Configuration.PipelineTables;
 using Analytics.Actors.Node.Texts;
 using CsvHelper;
-using CsvHelper.Configuration;
+using CsvRow = Analytics.Actors.Node.Texts.CsvRow;
 
 namespace Analytics.Actors.Tests.Tool.RecordFiles;
 
@@ -19,12 +18,13 @@ public sealed class CsvQuotingTests
             var rows = Enumerable.Range(0, 5).Select(_ => Enumerable.Range(0, random.Next(4))
                 .Select(_ => random.GetString("a \"\"\n,;\t|é", random.Next(6))).Append("x").ToArray()).ToList();
             using var text = new StringWriter();
-            using (var writer = new CsvWriter(text, new CsvConfiguration(CultureInfo.InvariantCulture) { Delimiter = $"{separator}" }))
+            var format = new CsvWriterOptions { Separator = separator, Quoting = CsvQuoting.WhenNeededOrWhitespace, ValidateFieldCount = false };
+            using (var writer = CsvWriter.Create(text, format))
             {
                 foreach (var row in rows)
                 {
                     foreach (var value in row) writer.WriteField(value);
-                    writer.NextRecord();
+                    writer.EndRecord();
                 }
             }
 

@@ -149,7 +149,17 @@ public sealed class WorkbookTests : IDisposable
     {
         var bytes = File.ReadAllBytes(Write(StrictParts()));
         bytes[bytes.AsSpan().IndexOf("7531"u8)] = (byte)'9';
-        Refusal(files.Write("t.xlsx", bytes)).ShouldContain("wrong checksum of data.xml");
+        Refusal(files.Write("t.xlsx", bytes)).ShouldMatch("is damaged.*checksum");
+    }
+
+    [Fact]
+    public void A_damaged_digit_is_detected_in_a_part_that_is_shorter_than_declared()
+    {
+        // The size precedes the name by 22 bytes in the central directory. Its second byte counts 256.
+        var bytes = File.ReadAllBytes(Write(StrictParts()));
+        bytes[bytes.AsSpan().IndexOf("7531"u8)] = (byte)'9';
+        bytes[bytes.AsSpan().LastIndexOf("data.xml"u8) - 22 + 1]++;
+        Refusal(files.Write("t.xlsx", bytes)).ShouldContain("is damaged");
     }
 
     [Theory]
