@@ -31,7 +31,7 @@ internal static partial class UsageErrors
         if (WrongNumber().Match(message) is { Success: true } number)
             return $"{number.Groups[2].Value} {number.Groups[1].Value}: The value must be "
                 + $"a {(number.Groups[3].Value.StartsWith("Int", StringComparison.Ordinal) ? "whole number" : "number")}.";
-        if (message.StartsWith("Required argument missing for command", StringComparison.Ordinal))
+        if (message.StartsWith("Required argument '", StringComparison.Ordinal))
             return $"\"{string.Join(' ', HelpText.Names(command))}\" requires "
                 + $"{string.Join(' ', command.Arguments.Where(argument => argument.Arity.MinimumNumberOfValues > 0).Select(argument => argument.Name))}.";
         if (Needed().Match(message) is { Success: true } needed)
