@@ -16,7 +16,7 @@ namespace Analytics.Actors.Node.Embedding;
 
 /// <summary>
 /// The hosted service that runs a node inside an application. An invalid configuration fails the host's startup. If the node stops on its
-/// own later, the host reacts as it does to a failed <see cref="BackgroundService"/>.
+/// own later, <see cref="HostOptions.BackgroundServiceExceptionBehavior"/> decides whether the application stops too.
 /// </summary>
 internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
 {
@@ -116,7 +116,8 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
         if (starting.IsFaulted)
         {
             await StopNodeAsync(node).ConfigureAwait(false);
-            throw Failed($"The node failed to start: {starting.Exception.GetBaseException().Message}");
+            Fail($"The node failed to start: {starting.Exception.GetBaseException().Message}");
+            return;
         }
 
         await Task.WhenAny(node.Failure, node.Ending, stopped).ConfigureAwait(false);
@@ -126,9 +127,9 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
             : new ShutdownReason(true, node.RecordFailure ?? node.FailureReason ?? "A processing loop ended unexpectedly.");
         // Stop the node so that other nodes take over its shards, regardless of how the application reacts.
         await StopNodeAsync(node).ConfigureAwait(false);
-        if (end.IsFailure) throw Failed($"The node stopped because of a failure: {end.Reason}");
+        if (end.IsFailure) Fail($"The node stopped because of a failure: {end.Reason}");
         // An operator who asks a node to leave waits for its process to exit.
-        if (EndsApplication) lifetime.StopApplication();
+        else if (EndsApplication) lifetime.StopApplication();
     }
 
     /// <summary>Stops the node gracefully within its deadline. The node logs any unfinished work.</summary>
@@ -162,11 +163,13 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
 
     private bool EndsApplication => host.BackgroundServiceExceptionBehavior == BackgroundServiceExceptionBehavior.StopHost;
 
-    // An application that catches the exception of its host would otherwise exit successfully, and the supervisor would not restart it.
-    private InvalidOperationException Failed(string reason)
+    // The host would rethrow an exception from Run, which aborts the process with a core dump. The exit code makes a supervisor restart it.
+    private void Fail(string reason)
     {
-        if (EndsApplication) Environment.ExitCode = 1;
-        return new InvalidOperationException(reason);
+        logger.EmbeddedNodeFailed(reason);
+        if (!EndsApplication) return;
+        Environment.ExitCode = 1;
+        lifetime.StopApplication();
     }
 
     // The application controls logging, the heap and telemetry export.

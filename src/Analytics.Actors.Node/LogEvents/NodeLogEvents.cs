@@ -67,4 +67,7 @@ internal static partial class NodeLogEvents
 
     [LoggerMessage(109, LogLevel.Error, "CommitsLost: {Loss}", EventName = "CommitsLost")]
     public static partial void CommitsLost(this ILogger logger, string loss);
+
+    [LoggerMessage(110, LogLevel.Error, "EmbeddedNodeFailed: {Reason}", EventName = "EmbeddedNodeFailed")]
+    public static partial void EmbeddedNodeFailed(this ILogger logger, string reason);
 }

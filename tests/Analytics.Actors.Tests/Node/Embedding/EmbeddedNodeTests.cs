@@ -139,7 +139,7 @@ public sealed class EmbeddedNodeTests : IDisposable
         // Simulate the state just after the start, when the node is not registered yet.
         await node.Connections!.Registrar.Store.ForgetNodeAsync(node.Options.NodeId, CancellationToken.None);
         await node.Connections.DownAsync(node.Options.NodeId, "a test", CancellationToken.None);
-        await log.WaitFor("BackgroundService failed");
+        await log.WaitFor("EmbeddedNodeFailed");
         log.All.ShouldContain(line => line.Contains("The node stopped because of a failure: ", StringComparison.Ordinal));
         host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.IsCancellationRequested.ShouldBeFalse();
         (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Status.ShouldBe(HealthStatus.Unhealthy);

@@ -26,7 +26,7 @@ public partial class LogEventTests
         33=ShardFenced 34=EntriesNoticed 40=ModuleLoaded 41=ModuleOutput 42=ModuleRaised 43=RecordStoppedNode 50=MemoryReturned
         51=RuntimeSettings 60=Warming 61=WarmingFinished 62=SourceSilent 63=SourceResumed
         64=RecordsOutOfOrder 65=ResultsNotAwaited 66=InputStalled 67=TableAfterHistory 100=NodeStarted
-        101=NodeLeaving 102=NodeStopped 103=NodeWaits 104=NodeWarning 105=LoopHangs 106=StoreUpgraded 107=Reshard 108=TelemetryNotSent 109=CommitsLost
+        101=NodeLeaving 102=NodeStopped 103=NodeWaits 104=NodeWarning 105=LoopHangs 106=StoreUpgraded 107=Reshard 108=TelemetryNotSent 109=CommitsLost 110=EmbeddedNodeFailed
         200=DeadLettersOrdered 201=TopicFound 300=ModuleWithoutCode 301=ModuleReloaded 302=ModuleNotDeclared 303=ModuleSuspended
         304=ModuleResumed 305=CallsLost 306=ModuleRolledBack 400=EffectiveConfiguration
         401=ConfigurationDiffers 402=SettingsWithoutEffect 403=LargeRecords 404=PipelineReloaded 405=PipelineNotReloaded 500=NodeJoining
