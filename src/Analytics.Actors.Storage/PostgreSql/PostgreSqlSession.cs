@@ -258,7 +258,7 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
         return isFromEarlierStatement || isRollback || isConstraintViolation;
     }
 
-    // A command gets its type with its response. Npgsql 10 does not set the BatchCommand of an error.
+    // A command gets its type with its response. By default, Npgsql does not set the BatchCommand of an error.
     private static bool IsUnanswered(NpgsqlBatchCommand? command) => command is { StatementType: Npgsql.StatementType.Unknown };
 
     // Nodes are identified by their application name, which this session also uses.
