@@ -58,7 +58,7 @@ publish() { # publish SOURCE FOLDER
   (cd "$1" && build_with_runtime src/Analytics.Actors.Workshop && deploy/scripts/build.sh) >&2
   mkdir "$2"
   cp -r "$1/.run/build" "$2/build"
-  copy_workshop "$1" "$2/workshop"
+  copy_workshop "$1" "$(ls "$1/src/Analytics.Actors.Workshop/bin/Release")" "$2/workshop"
 }
 
 build() { # build SOURCE FOLDER

@@ -32,10 +32,10 @@ check() { # check WHAT COMMAND...: prints the command's output only if it fails
 skip() { echo "skipped  $1: $2"; } # skip WHAT REASON
 
 # Benchmarks start dozens of nodes. A copy of the workshop gets the libraries that the self-contained build has compiled ahead of time.
-copy_workshop() { # copy_workshop CHECKOUT FOLDER
+copy_workshop() { # copy_workshop CHECKOUT FRAMEWORK FOLDER
   local library
-  cp -rT "$1"/src/Analytics.Actors.Workshop/bin/Release/net* "$2" || return
-  for library in "$2"/*.dll; do
+  cp -rT "$1/src/Analytics.Actors.Workshop/bin/Release/$2" "$3" || return
+  for library in "$3"/*.dll; do
     [ ! -f "$1/.run/build/${library##*/}" ] || cp "$1/.run/build/${library##*/}" "$library" || return
   done
 }

@@ -20,7 +20,7 @@ build_with_analyzers() { step build "build with analyzers" dotnet_build Analytic
 # Tests that start the program as a process then use the self-contained build that users install.
 publish() { step publish "self-contained build" deploy/scripts/build.sh && export ANALYTICS_TEST_PROGRAM=$root/.run/build/analytics; }
 
-precompile_workshop() { copy_workshop . "$work/workshop" && export ANALYTICS_TEST_WORKSHOP=$work/workshop/Analytics.Actors.Workshop.dll; }
+precompile_workshop() { copy_workshop . net11.0 "$work/workshop" && export ANALYTICS_TEST_WORKSHOP=$work/workshop/Analytics.Actors.Workshop.dll; }
 
 last_release() { printenv ANALYTICS_TEST_RELEASE | grep . || tests/build-release.sh; }
 build_release() { step release "build of the last release" last_release; }
