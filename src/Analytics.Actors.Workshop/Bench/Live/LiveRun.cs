@@ -79,8 +79,8 @@ internal sealed class LiveRun(ILiveCluster cluster, LiveTraffic traffic, TimeSpa
 
     private LiveValue[] WaitsIn((string Name, long From, long To) phase)
     {
-        var waits = traffic.WaitsOf(phase.From, phase.To);
-        if (waits.Count == 0) throw new BenchFailedException($"No record was sent in the phase \"{phase.Name}\". Increase --seconds.");
+        var waits = LiveWait.EndingBetween(phase.From, phase.To, traffic.Waits());
+        if (waits.Count == 0) throw new BenchFailedException($"No upload was read in the phase \"{phase.Name}\". Increase --seconds.");
         var median = Medians.Of(waits);
         var p99 = waits[(int)(0.99 * waits.Count)];
         var longest = waits[^1];

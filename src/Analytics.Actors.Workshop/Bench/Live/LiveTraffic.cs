@@ -62,12 +62,8 @@ internal sealed class LiveTraffic(
         }
     }
 
-    /// <summary>Returns the ascending waits, in ms, of the records that were sent between two timestamps of <see cref="Stopwatch"/>.</summary>
-    public List<double> WaitsOf(long from, long to) =>
-    [
-        .. sentAt.Where(sent => sent.Value >= from && sent.Value < to)
-            .Select(sent => Stopwatch.GetElapsedTime(sent.Value, uploads[sent.Key].ReadAt).TotalMilliseconds).Order(),
-    ];
+    /// <summary>Returns the waits of all records. Call it after <see cref="FinishAsync"/>.</summary>
+    public IEnumerable<LiveWait> Waits() => sentAt.Select(sent => new LiveWait(sent.Value, uploads[sent.Key].ReadAt));
 
     public async ValueTask DisposeAsync()
     {

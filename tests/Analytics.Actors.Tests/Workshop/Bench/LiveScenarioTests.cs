@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using Analytics.Actors.Tests.Tool.Cli;
@@ -62,5 +63,17 @@ public class LiveScenarioTests
         buffer.ShouldBe([8]);
         client.Close();
         (await accepted.ReceiveAsync(buffer)).ShouldBe(0);
+    }
+
+    [Fact]
+    public void A_wait_that_begins_just_before_a_crash_counts_for_the_crash()
+    {
+        const long Second = 1_000;
+        var (join, crash, end) = (At(0), At(10 * Second), At(60 * Second));
+        LiveWait[] waits = [new(At(9_900), At(55 * Second)), new(At(Second), At(2 * Second)), new(At(56 * Second), At(58 * Second))];
+        LiveWait.EndingBetween(join, crash, waits).ShouldBe([1_000]);
+        LiveWait.EndingBetween(crash, end, waits).ShouldBe([2_000, 45_100]);
+
+        static long At(long ms) => ms * Stopwatch.Frequency / Second;
     }
 }
