@@ -7,7 +7,7 @@ using System.Reflection.PortableExecutable;
 namespace Analytics.Actors.Integration.Support;
 
 /// <summary>
-/// Stands in for the packages of the next version of .NET, which do not exist yet. These copies of System.Text.Json and Microsoft.Extensions.Http
+/// Simulates the packages of the next version of .NET, which do not exist yet. These copies of System.Text.Json and Microsoft.Extensions.Http
 /// have the next major version, and the first has a member that the node's version lacks: <c>JsonNamingPolicy.TrainCaseUpper</c>.
 /// </summary>
 internal static class NewerLibraries
