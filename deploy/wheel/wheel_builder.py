@@ -30,9 +30,9 @@ RUNTIMES = {
 
 # The manual, the service scripts, and native libraries that are never loaded. They need musl, LTTng or a newer system than the other files.
 OMITTED: Tuple[str, ...] = ("docs/", "deploy/", "alpine-librdkafka.", "libcoreclrtraceptprovider.", "liblmdb.")
-# PyPI accepts at most 100 MB. Only DOTNET_GCName selects another garbage collector.
+# PyPI accepts at most 100 MB. System.Drawing.Common works only on Windows, and only DOTNET_GCName selects another garbage collector.
 # Never omit an assembly of .NET or ASP.NET Core, because C# modules get those from the node.
-OMITTED += ("libclrgc.", "libclrgcexp.")
+OMITTED += ("System.Drawing.Common.", "libclrgc.", "libclrgcexp.")
 
 # The license files of the program. Tools that collect licenses look for them in the wheel's metadata.
 LICENSES = {"LICENSE": "LICENSE.txt", "THIRD-PARTY-NOTICES.txt": "THIRD-PARTY-NOTICES.txt"}
