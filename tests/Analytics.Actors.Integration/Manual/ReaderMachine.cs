@@ -26,6 +26,8 @@ internal sealed class ReaderMachine : IDisposable
         // The SDK and ONNX Runtime send telemetry by default.
         ("DOTNET_CLI_TELEMETRY_OPTOUT", "1"), ("ORT_DISABLE_TELEMETRY", "1"),
         ("DOTNET_CLI_UI_LANGUAGE", "en"),
+        // Without this, dotnet test warns in a container, which has no /run/user.
+        ("VSTEST_ARTIFACTS_BASE_DIRECTORY", Path.GetTempPath()),
     ];
 
     private readonly TestFolder home = new();
