@@ -15,6 +15,7 @@ internal sealed class IndexedSqlJournal(Config config) : SqlWriteJournal(config)
 {
     private readonly JournalIndex index = Context.System.GetExtension<Binding>().Index!;
     private readonly ConcurrentDictionary<string, Task> pendingWrites = new(StringComparer.Ordinal);
+    private bool hasFailedWrite;
 
     /// <summary>Call this before the journal starts. Akka creates a journal by reflection, and passes only its configuration.</summary>
     public static void Bind(ActorSystem system, JournalIndex index) => system.WithExtension<Binding, Binding>().Index = index;
@@ -23,6 +24,9 @@ internal sealed class IndexedSqlJournal(Config config) : SqlWriteJournal(config)
     {
         // A previous incarnation may have stopped during its write. Reusing its sequence number would fail the transaction of many stations.
         if (pendingWrites.TryGetValue(persistenceId, out var write)) await write.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        // An actor recovers after a failed write, and then repeats it.
+        var mayBeBlocked = Interlocked.Exchange(ref hasFailedWrite, false);
+        if (mayBeBlocked) await index.Database.EndAbandonedWritesAsync(cancellationToken).ConfigureAwait(false);
         return await index.ReadHighestSequenceAsync(persistenceId, cancellationToken).ConfigureAwait(false);
     }
 
@@ -41,6 +45,8 @@ internal sealed class IndexedSqlJournal(Config config) : SqlWriteJournal(config)
     private void OnWriteEnded(string persistenceId, Task write)
     {
         pendingWrites.TryRemove(KeyValuePair.Create(persistenceId, write));
+        if (write.IsCompletedSuccessfully) return;
+        Volatile.Write(ref hasFailedWrite, true);
         if (write.Exception is { } failure) index.Database.OnFailed(failure);
     }
 

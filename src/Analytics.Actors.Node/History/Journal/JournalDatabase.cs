@@ -208,6 +208,19 @@ internal sealed class JournalDatabase : IDisposable
         if (Path is null && DeadConnections.IsTimeout(failure)) Dispose();
     }
 
+    /// <summary>
+    /// Ends the journal's sessions whose client has been silent during a write, such as that of a lost machine. PostgreSQL would keep their locks for
+    /// hours. The plugin has no hook to set a timeout for its sessions, and poolers reject one in the connection string.
+    /// </summary>
+    public Task EndAbandonedWritesAsync(CancellationToken cancellation) => Path is not null ? Task.CompletedTask : QueryAsync(
+        $"""
+        SELECT pg_terminate_backend(pid) FROM pg_stat_activity
+        WHERE datname = current_database() AND usename = session_user AND application_name = current_setting('application_name')
+          AND wait_event = 'ClientRead' AND state_change < now() - interval '{timeoutSeconds} s'
+          AND pid IN (SELECT pid FROM pg_locks WHERE relation = '{Table}'::regclass AND mode = 'RowExclusiveLock')
+        """,
+        [], row => row.GetBoolean(0), cancellation);
+
     public HistoryUnavailableException Unavailable(Exception cause) =>
         new($"Cannot use the history journal in {description}: {cause.Message}", cause);
 
