@@ -71,7 +71,8 @@ internal sealed class CountingJob : IDisposable
         foreach (var server in servers)
         {
             using var admin = new KafkaAdmin(server.Bootstrap);
-            await admin.CreateAsync(Topic, Partitions);
+            // To the broker, timestamps in seconds date from 1970, so its next retention check would delete their records.
+            await admin.CreateAsync(Topic, Partitions, ("retention.ms", "-1"));
         }
     }
 
