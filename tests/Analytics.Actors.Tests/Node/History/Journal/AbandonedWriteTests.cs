@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Node.History;
 using Analytics.Actors.Node.History.Journal;
 using Analytics.Actors.Tests.Storage;
 using Npgsql;
