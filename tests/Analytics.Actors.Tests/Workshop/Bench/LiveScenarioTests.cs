@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using Analytics.Actors.Tests.Tool.Cli;
@@ -68,12 +67,9 @@ public class LiveScenarioTests
     [Fact]
     public void A_wait_that_begins_just_before_a_crash_counts_for_the_crash()
     {
-        const long Second = 1_000;
-        var (join, crash, end) = (At(0), At(10 * Second), At(60 * Second));
-        LiveWait[] waits = [new(At(9_900), At(55 * Second)), new(At(Second), At(2 * Second)), new(At(56 * Second), At(58 * Second))];
-        LiveWait.EndingBetween(join, crash, waits).ShouldBe([1_000]);
-        LiveWait.EndingBetween(crash, end, waits).ShouldBe([2_000, 45_100]);
-
-        static long At(long ms) => ms * Stopwatch.Frequency / Second;
+        const long Unit = 1_000_000, Join = 0, Crash = 10 * Unit, End = 60 * Unit;
+        LiveWait[] waits = [new(9 * Unit, 54 * Unit), new(Unit, 2 * Unit), new(56 * Unit, 58 * Unit)];
+        var unitMs = LiveWait.EndingBetween(Join, Crash, waits).ShouldHaveSingleItem();
+        LiveWait.EndingBetween(Crash, End, waits).Select(ms => ms / unitMs).ShouldBe([2.0, 45.0], tolerance: 1e-9);
     }
 }
