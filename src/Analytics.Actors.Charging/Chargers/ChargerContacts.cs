@@ -111,7 +111,7 @@ internal readonly struct ChargerContacts(Charger charger, ChargerReliability vie
     {
         if (Limit.Observe(recordMs) is not var (sinceMs, change)) return;
         State.IsPolled = isPoll;
-        // The silence before the first poll has the same cause.
+        // The charger omitted its heartbeats before the first poll too, so the new limit also covers the silence that this poll ended.
         ApplyLimit(isPoll ? sinceMs - PollDurationMaxMs : sinceMs, change);
     }
 

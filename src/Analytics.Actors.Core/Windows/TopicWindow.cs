@@ -82,7 +82,7 @@ internal abstract class TopicWindow : INamed
     /// <summary>When <see cref="Fire"/> is due if no event arrives, in Unix milliseconds, or <see cref="DueTimes.Never"/>.</summary>
     public virtual long DueMs => DueTimes.Never;
 
-    /// <summary>True if the window calls modules only for slots that close: see <see cref="ClosedSlot"/>.</summary>
+    /// <summary>True if the window groups its entries by second, and triggers modules only when such a group closes (<see cref="ClosedSlot"/>).</summary>
     public virtual bool HasSlots => false;
 
     /// <summary>The end of the newest closed period, or null if the window does not close periods.</summary>

@@ -60,7 +60,7 @@ internal sealed class ShardBacklog(
     /// <summary>The utilization of the outbox by the messages and failed calls that the next checkpoint takes.</summary>
     public double UnsavedShare => (outputs.ForwardedBytes + outputs.DeadLetters.CallBytes) / (double)settings.OutboxBytesMax;
 
-    // Open batches may wait for forwarded events, so only this share limits those events.
+    // The utilization without open batches. It decides whether the shard accepts forwarded events, because an open batch may wait for those events.
     private double WorkShare => Math.Max(CallShare(calls.PendingCount + stationEvents, calls.InputBytes), BufferShare);
 
     private double BatchShare => calls.IsHolding || (AwaitedRecord is var (source, offset) && cursors.IsApproaching(source, offset)) ? 0 : batches.Fullness;

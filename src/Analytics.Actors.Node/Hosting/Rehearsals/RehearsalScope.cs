@@ -82,7 +82,8 @@ internal sealed record RehearsalScope(IReadOnlyList<string> Modules, IReadOnlyLi
         _ => path is ["codeTables" or "timeZone" or "stationTimeZone", ..],
     };
 
-    // A window keeps only what its declaration has selected, so correct code for another selection could fail with it.
+    // A stored window has only the fields that the running declaration selects. New code that needs other fields would fail in the rehearsal
+    // although it is correct.
     private static bool Supplies(TopicConfiguration before, TopicConfiguration after)
     {
         if (LayoutOf(before) != LayoutOf(after)) return false;

@@ -21,7 +21,7 @@ internal static class NumPyInterpreter
             }
             catch (Exception absent) when (absent is Win32Exception or BenchFailedException)
             {
-                // The next candidate may have it.
+                // This interpreter is missing or lacks NumPy, so try the next candidate.
             }
         }
 
