@@ -33,7 +33,7 @@ internal sealed class ClusterCommands(CliContext context)
               analytics cluster show --watch
               analytics cluster tail --since 1h
               analytics cluster leave node-2
-              analytics cluster down node-3 --yes --by anna
+              analytics cluster down node-3 --yes --by oncall
 
             You can query any node (--address). Each node responds for the whole cluster.
             """);

@@ -43,7 +43,7 @@ internal sealed class DeadLetterCommands(CliContext context)
               analytics dead-letters replay 3-17 3-18
               analytics dead-letters replay --topic SCHEDULE-CAR-ORDER --reason no-id
               analytics dead-letters replay --module load_prediction
-              analytics dead-letters discard --until 2025-11-04T00:00:00+08:00 --by anna
+              analytics dead-letters discard --until 2025-11-04T00:00:00+08:00 --by oncall
 
             A dead letter's id consists of its shard and its sequence number in that shard. You can send these commands to any node,
             which forwards them to the shard's owner. "dead-letters show" reports whether a replay is possible. The results of replayed calls are

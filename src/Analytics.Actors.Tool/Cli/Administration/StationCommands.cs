@@ -108,7 +108,7 @@ internal sealed class StationCommands(CliContext context)
               analytics station 4403001
               analytics station 4403001 why
               analytics station 4403001 --watch
-              analytics station 4403001 pause --by anna
+              analytics station 4403001 pause --by oncall
               analytics station 4403001 resume
               analytics station 4403001 forget --yes
 
