@@ -74,9 +74,11 @@ nav:
       - reference/ocpp-logs.md
       - reference/reliability.md
       - reference/topic-rules.md
+      - reference/record-order.md
       - reference/telemetry.md
       - reference/table-formats.md
       - reference/module-runtime.md
+      - reference/module-failures.md
       - reference/csharp-modules.md
       - reference/client.md
       - reference/evaluation.md
