@@ -87,6 +87,7 @@ nav:
       - reference/log-events.md
       - reference/alerts.md
       - reference/postgresql.md
+      - reference/failures.md
       - reference/networks.md
       - reference/result-history.md
       - reference/managed-kafka.md
