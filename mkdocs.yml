@@ -60,6 +60,7 @@ nav:
       - scaling.md
       - monitoring.md
       - operations.md
+      - node-down.md
       - disaster-recovery.md
       - upgrade.md
       - troubleshooting.md

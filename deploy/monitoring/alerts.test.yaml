@@ -41,7 +41,7 @@ tests:
         eval_time: 33m
         exp_alerts:
           - exp_labels: { job: analytics, instance: b, severity: page }
-            exp_annotations: { summary: Node b is unreachable, command: analytics cluster status }
+            exp_annotations: { summary: Node b is unreachable, command: analytics cluster status, runbook: docs/node-down.md }
       - alertname: AnalyticsShardWithoutOwner
         eval_time: 33m
         exp_alerts:

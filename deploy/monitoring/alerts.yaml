@@ -11,6 +11,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} is unreachable"
           command: analytics cluster status
+          runbook: docs/node-down.md
 
       # Fires for a shard that had an owner within the last day and has none now. The rule assumes a constant number of shards.
       - alert: AnalyticsShardWithoutOwner
