@@ -63,6 +63,7 @@ nav:
       - node-down.md
       - disaster-recovery.md
       - upgrade.md
+      - upgrade-earlier.md
       - troubleshooting.md
   - Reference:
       - reference/commands.md
