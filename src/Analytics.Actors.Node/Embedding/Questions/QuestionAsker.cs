@@ -17,6 +17,7 @@ internal sealed class QuestionAsker(NodeHost node, TimeProvider time)
 
     private static readonly TimeSpan FirstRepeat = TimeSpan.FromMilliseconds(100), RepeatIntervalMax = TimeSpan.FromMilliseconds(800);
     private static readonly TimeSpan LocationTimeout = TimeSpan.FromSeconds(2);
+    // An earlier node drops a question. After the first repeat, the asker therefore looks up the shard's location, and the version of that node.
     private static readonly Version FirstAnsweringRelease = new(0, 10);
 
     private readonly Lock gate = new();
