@@ -10,17 +10,18 @@ root=$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../.." && pwd)
 
 tool=$root/src/Analytics.Actors.Tool
 all=$(sed -n 's:.*<ToolPackageRuntimeIdentifiers>\(.*\)</.*:\1:p' "$tool/Analytics.Actors.Tool.csproj")
-output=$root/.run/packages runtimes=$all built=
+output=$root/.run/packages runtimes=$all built='' wheels=yes
 usage() {
   cat <<END
 Build the NuGet packages: the tool and the workshop tool (one package per platform each), and the libraries.
 Also build a Python wheel with the program for each platform except Windows.
 
-Usage: pack.sh [--output FOLDER] [--runtime RUNTIME [--build FOLDER]]
+Usage: pack.sh [--output FOLDER] [--runtime RUNTIME [--build FOLDER]] [--no-wheel]
 
-  --output   Output directory [default: .run/packages in the checkout]
-  --runtime  Build the tools and the wheel for one platform only [default: all of $all]
-  --build    Output directory of build.sh for that platform, to put into the wheel [default: build first]
+  --output    Output directory [default: .run/packages in the checkout]
+  --runtime   Build the tools and the wheel for one platform only [default: all of $all]
+  --build     Output directory of build.sh for that platform, to put into the wheel [default: build first]
+  --no-wheel  Build only the NuGet packages, which need no Python
 
 Directory.Build.props defines the version. To install the program, run one of:
   pip install FOLDER/analytics_actors-*-manylinux_*_x86_64.whl    # or the wheel of your platform
@@ -32,6 +33,7 @@ while [ $# -gt 0 ]; do
     --output) wants_value "$@"; output=$2; shift ;;
     --runtime) wants_value "$@"; runtimes=$2; shift ;;
     --build) wants_value "$@"; built=$2; shift ;;
+    --no-wheel) wheels=no ;;
     -h | --help) usage; exit ;;
     *) refuse "$1" ;;
   esac
@@ -45,7 +47,7 @@ if [ -n "$built" ]; then
   built=$(cd "$built" && pwd)
 fi
 require_dotnet
-require_command python3 python3
+[ "$wheels" = no ] || require_command python3 python3
 mkdir -p "$output"
 output=$(cd "$output" && pwd)
 cd "$root"
@@ -54,6 +56,14 @@ pack() { # pack WHAT ARGUMENT...
   say "Packing $1..."
   shift
   log=$(dotnet pack "$@" -c Release -o "$output" --nologo -v quiet 2>&1) || fail "$log"
+}
+pack_wheels() {
+  local runtime log
+  for runtime in ${runtimes//;/ }; do
+    [[ $runtime != win-* ]] || continue
+    say "Packing the wheel for $runtime..."
+    log=$(python3 -B deploy/wheel/wheel_builder.py "$runtime" "$output" ${built:+"$built"} 2>&1) || fail "$log"
+  done
 }
 if [ -n "$(git status --porcelain -- cluster-config 2>/dev/null)" ]; then say "Note: The tool will include your uncommitted changes in cluster-config."; fi
 if [ "$runtimes" = "$all" ]; then
@@ -64,9 +74,5 @@ else
   pack "the tool" "$tool" --no-build -p:CreateRidSpecificToolPackages=false
   pack "the workshop tool" "$root/src/Analytics.Actors.Workshop" --no-build -p:CreateRidSpecificToolPackages=false
 fi
-for runtime in ${runtimes//;/ }; do
-  [[ $runtime != win-* ]] || continue
-  say "Packing the wheel for $runtime..."
-  log=$(python3 -B deploy/wheel/wheel_builder.py "$runtime" "$output" ${built:+"$built"} 2>&1) || fail "$log"
-done
+[ "$wheels" = no ] || pack_wheels
 say "Packages written to $output"

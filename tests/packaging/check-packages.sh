@@ -64,6 +64,13 @@ compiles_nothing_again() {
     -name '*.dll' -newer "$work/started" 2>&1 | grep .
 }
 
+packs_without_python() {
+  local python
+  mkdir "$work/no-python" || return
+  for python in python python3; do ln -s /bin/false "$work/no-python/$python"; done
+  PATH=$work/no-python:$PATH "$root/deploy/scripts/pack.sh" --runtime "$runtime" --no-wheel --output "$work/packages"
+}
+
 has_documentation() {
   local library
   for library in Core Engine Charging Kafka Storage Node; do
@@ -109,7 +116,8 @@ if [ -z "$build" ]; then
 fi
 check "the build has a notice for each library" has_notices "$build"
 touch "$work/started"
-check "build the packages" "$root/deploy/scripts/pack.sh" --runtime "$runtime" --build "$build" --output "$work/packages"
+check "build the NuGet packages without Python" packs_without_python
+check "build the wheel" "$root/deploy/scripts/pack.sh" --runtime "$runtime" --build "$build" --output "$work/wheel"
 check "packing reuses the compiled assemblies" compiles_nothing_again
 check "the libraries have their XML documentation" has_documentation
 prepare
@@ -130,7 +138,7 @@ check "forward a benchmark to the workshop tool" has "records" analytics bench d
 check "use ASP.NET Core MVC in the C# module" use_mvc_in_module
 unset NUGET_PACKAGES
 venv=$work/venv
-"$root/tests/packaging/check-wheel.sh" "$work/packages" "$venv" || failed=1
+"$root/tests/packaging/check-wheel.sh" "$work/wheel" "$venv" || failed=1
 echo '{"realTimeData": [{"stationId": "S1", "sendTime": "2025-11-04T10:00:00Z", "gunPower": {"gunNo": ["01"], "outputPowerPerGunMax": [60]}}]}' >one.jsonl
 check "run that module with the wheel" has "status: 200" "$venv/bin/analytics" modules try top_power --records one.jsonl
 exit "$failed"
