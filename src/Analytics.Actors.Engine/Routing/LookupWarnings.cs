@@ -2,7 +2,7 @@ using Analytics.Actors.Core.Pipeline;
 
 namespace Analytics.Actors.Engine.Routing;
 
-/// <summary>Names the limits that apply when a topic gets a lookup, loses it, or gets another one. docs/reference/limits.md lists them.</summary>
+/// <summary>Names the limits that apply when a topic gets a lookup, loses it, or gets another one. docs/reference/reliability.md lists them.</summary>
 internal static class LookupWarnings
 {
     public static IEnumerable<string> Of(PipelineConfiguration from, PipelineConfiguration to)
