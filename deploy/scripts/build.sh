@@ -42,6 +42,7 @@ if ! log=$(dotnet publish "$root/src/Analytics.Actors.Tool" -c Release -r "$runt
 fi
 install -d "$output/deploy"
 cp -r "$root/deploy/scripts" "$root/deploy/systemd" "$output/deploy/"
-cp -r "$root/docs" "$output/docs"
+# A reader may have built the example of the README.
+tar -C "$root" --exclude=bin --exclude=obj -c docs | tar -C "$output" -x --no-same-owner
 install -m 0644 "$root"/cluster-config/{production,pipeline,pipeline.ocpp,node.schema,pipeline.schema}.json "$output/deploy/"
 say "Build written to $output"

@@ -40,7 +40,9 @@ is_precompiled() { # Native code more than doubles the size of an assembly.
 }
 
 runs_the_readme_example() (
-  cd "$clone" && PATH=$work/venv/bin:$PATH has '"station_count": 3' bash -o pipefail -c "$(grep -m 1 '^analytics trace ' README.md)"
+  cd "$clone" && output=$(bash -ec "$(grep -E '^(dotnet build|\./analytics trace) ' README.md)") || return
+  printf '%s\n' "$output"
+  [ "$(grep -c '"event":"upload".*"cost":80' <<<"$output")" -eq 2 ] # one for each language
 )
 
 mkdir "$work/path" "$work/empty" && cd "$work/empty" || exit 2
@@ -52,7 +54,7 @@ rm -rf "$clone"/src/*/bin "$clone"/src/*/obj/*.*
 ln -s "$clone/analytics" "$work/path/analytics"
 check "run the demo of the clone through a symbolic link" has passed "$work/path/analytics" "${demo[@]}"
 check "the demo of the clone is precompiled" is_precompiled "$clone/.run/precompiled/Analytics.Actors.Engine.dll"
-check "run the example of the README with that installation" runs_the_readme_example
+check "run the example of the README in the clone" runs_the_readme_example
 check "list the benchmarks of the clone" has shuffle "$work/path/analytics" bench --list
 check "the clone copies data files next to the program" copies_data_files
 check "shell completion in the clone" complete_by "$work/path/analytics"

@@ -1,4 +1,5 @@
 using System.Runtime.Versioning;
+using System.Text.Json.Nodes;
 using Analytics.Actors.Integration.Support;
 
 namespace Analytics.Actors.Integration.Manual;
@@ -11,7 +12,20 @@ namespace Analytics.Actors.Integration.Manual;
 public class ManualCommandTests
 {
     [Fact]
-    public Task The_commands_of_the_README_run_as_printed() => FollowAsync("README.md");
+    public async Task Both_pipelines_of_the_README_produce_the_printed_upload()
+    {
+        var readme = ManualPage.Read("README.md");
+        // The README prints the upload as indented JSON, and omits some fields.
+        var upload = JsonNode.Parse(readme.Split("```json\n")[1].Split("```")[0])!.AsObject();
+        var fields = upload.Select(field => $"\"{field.Key}\":{field.Value!.ToJsonString()}");
+        var output = $"...\n...{string.Join("...", fields)}...\n";
+        var commands = ManualPage.Parse(readme).OfType<CommandStep>().Select(command => command with { Output = output }).ToList();
+        commands.Count.ShouldBe(2);
+
+        using var machine = new ReaderMachine("README.md");
+        machine.UseClone("docs/example");
+        await machine.FollowAsync(commands);
+    }
 
     [Fact]
     public void The_README_shows_the_files_of_its_example_as_they_are()
@@ -23,7 +37,6 @@ public class ManualCommandTests
 
     /// <summary>The model tutorial needs the Debian package python3-sklearn, which <c>test.sh --suite manual</c> installs.</summary>
     [Theory, Trait(Suite.Trait, Suite.Manual)]
-    [InlineData("README.md")]
     [InlineData("docs/quickstart.md")]
     [InlineData("docs/tutorial.md")]
     [InlineData("docs/csharp-tutorial.md")]
@@ -33,7 +46,13 @@ public class ManualCommandTests
     [InlineData("docs/http-service.md")]
     [InlineData("docs/log-tutorial.md")]
     [InlineData("docs/model-tutorial.md")]
-    public Task The_commands_of_a_page_run_as_printed(string page) => FollowAsync(page);
+    public async Task The_commands_of_a_page_run_as_printed(string page)
+    {
+        var steps = ManualPage.Parse(ManualPage.Read(page));
+        steps.OfType<CommandStep>().ShouldContain(command => command.Output != null);
+        using var machine = new ReaderMachine(page);
+        await machine.FollowAsync(steps);
+    }
 
     [Theory]
     [InlineData("```sh\necho 1\n```\n```text\n2\n```")]
@@ -66,13 +85,4 @@ public class ManualCommandTests
     [InlineData("first ...", "first line\nsecond", false)]
     public void Only_variable_values_and_marked_omissions_may_differ(string printed, string actual, bool matches) =>
         PrintedOutput.Matches(printed, actual).ShouldBe(matches);
-
-    private static async Task FollowAsync(string page)
-    {
-        var steps = ManualPage.Parse(ManualPage.Read(page));
-        steps.OfType<CommandStep>().ShouldContain(command => command.Output != null);
-        using var machine = new ReaderMachine(page);
-        if (page == "README.md") machine.UseClone("docs/example");
-        await machine.FollowAsync(steps);
-    }
 }

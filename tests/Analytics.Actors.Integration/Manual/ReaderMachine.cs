@@ -59,7 +59,11 @@ internal sealed class ReaderMachine : IDisposable
     {
         WriteLauncher(home.File("analytics"));
         foreach (var file in Directory.EnumerateFiles(ManualPage.InCheckout(folder), "*", SearchOption.AllDirectories))
-            Save(new FileStep(0, Path.GetRelativePath(ManualPage.InCheckout(""), file), File.ReadAllText(file)));
+        {
+            var path = Path.GetRelativePath(ManualPage.InCheckout(""), file);
+            var isBuildOutput = path.Split('/').Any(name => name is "bin" or "obj");
+            if (!isBuildOutput) Save(new FileStep(0, path, File.ReadAllText(file)));
+        }
     }
 
     public async Task FollowAsync(IEnumerable<PageStep> steps)
