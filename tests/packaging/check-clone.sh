@@ -42,7 +42,7 @@ is_precompiled() { # Native code more than doubles the size of an assembly.
 runs_the_readme_example() (
   cd "$clone" && output=$(bash -ec "$(grep -E '^(dotnet build|\./analytics trace) ' README.md)") || return
   printf '%s\n' "$output"
-  [ "$(grep -c '"event":"upload".*"cost":80' <<<"$output")" -eq 2 ] # one for each language
+  [ "$(grep -c '"key":"METERS:0:1".*"cost":80' <<<"$output")" -eq 2 ] # one for each language
 )
 
 mkdir "$work/path" "$work/empty" && cd "$work/empty" || exit 2
