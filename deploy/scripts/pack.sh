@@ -16,11 +16,11 @@ usage() {
 Build the NuGet packages: the tool and the workshop tool (one package per platform each), and the libraries.
 Also build a Python wheel with the program for each platform except Windows.
 
-Usage: pack.sh [--output FOLDER] [--runtime RUNTIME [--build FOLDER]] [--no-wheel]
+Usage: pack.sh [--output FOLDER] [--runtime RUNTIME] [--build FOLDER | --no-wheel]
 
   --output    Output directory [default: .run/packages in the checkout]
   --runtime   Build the tools and the wheel for one platform only [default: all of $all]
-  --build     Output directory of build.sh for that platform, to put into the wheel [default: build first]
+  --build     Output directory of build.sh for the platform of --runtime, to put into the wheel [default: build first]
   --no-wheel  Build only the NuGet packages, which need no Python
 
 Directory.Build.props defines the version. To install the program, run one of:
@@ -41,6 +41,7 @@ while [ $# -gt 0 ]; do
 done
 
 case ";$all;" in *";$runtimes;"*) ;; *) refuse "--runtime $runtimes" ;; esac
+[ -z "$built" ] || [ "$wheels" = yes ] || fail "--build $built: Only a wheel contains the build. Remove --build or --no-wheel."
 [ -z "$built" ] || [ "$runtimes" != "$all" ] || fail "--build $built: A build is for one platform. Add --runtime."
 if [ -n "$built" ]; then
   [ -f "$built/analytics.deps.json" ] || fail "--build $built: The directory contains no build. Run build.sh --output $built first."

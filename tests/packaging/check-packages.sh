@@ -71,6 +71,12 @@ packs_without_python() {
   PATH=$work/no-python:$PATH "$root/deploy/scripts/pack.sh" --runtime "$runtime" --no-wheel --output "$work/packages"
 }
 
+refuses_unused_build() {
+  local output
+  output=$("$root/deploy/scripts/pack.sh" --runtime "$runtime" --build "$build" --no-wheel --output "$work/refused" 2>&1) && return 1
+  grep -F "Remove --build or --no-wheel" <<<"$output"
+}
+
 has_documentation() {
   local library
   for library in Core Engine Charging Kafka Storage Node; do
@@ -117,6 +123,7 @@ fi
 check "the build has a notice for each library" has_notices "$build"
 touch "$work/started"
 check "build the NuGet packages without Python" packs_without_python
+check "refuse a build without a wheel" refuses_unused_build
 check "build the wheel" "$root/deploy/scripts/pack.sh" --runtime "$runtime" --build "$build" --output "$work/wheel"
 check "packing reuses the compiled assemblies" compiles_nothing_again
 check "the libraries have their XML documentation" has_documentation
