@@ -89,7 +89,7 @@ internal sealed class RehearsedVersion : IRehearsedVersion, IAsyncDisposable
         var declared = pipeline.Modules.Values.IntersectBy(names, module => module.Name).Where(module => module.Enabled)
             .ToDictionary(module => module.Name, module => withHandlers ? module : module with { Handler = null });
         Modules = [.. pipeline.Plans.Of(declared.Values).Steps.Select(step => step.Module.Name).Where(declared.ContainsKey)];
-        await node.Archives.FetchAsync(pipeline.Deployment, cancellation).ConfigureAwait(false);
+        await node.Archives.FetchMissingAsync(pipeline.Deployment, cancellation).ConfigureAwait(false);
         // The constructor of a C# module can block.
         var loaded = await Task.Run(() => loader.Use(pipeline with { Modules = declared }), cancellation).ConfigureAwait(false);
         code = node.Modules.InstalledFor(pipeline, loader.CreateLog);

@@ -61,6 +61,13 @@ internal sealed class CodeCache(bool isAllowed, CheckpointStore store, TimeProvi
         }
     }
 
+    /// <summary>Unpacks missing archives without extending the lifetime of existing copies. The caller must hold the deployment.</summary>
+    public async Task FetchMissingAsync(Deployment deployment, CancellationToken cancellation)
+    {
+        foreach (var hash in deployment.Archives)
+            if (!IsUnpacked(FolderOf(hash))) await FetchAsync(new Deployment(hash, 0), cancellation).ConfigureAwait(false);
+    }
+
     /// <summary>Keeps the copies of a deployment until the holder passes null.</summary>
     public void Hold(object holder, Deployment? deployment)
     {

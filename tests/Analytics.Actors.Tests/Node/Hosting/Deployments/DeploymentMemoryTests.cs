@@ -46,6 +46,28 @@ public sealed class DeploymentMemoryTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_comparison_with_the_previous_code_does_not_keep_its_files_beyond_the_next_deployment()
+    {
+        var inCall = $"assert not os.path.exists('{cluster.PathOf("down")}')";
+        await cluster.BeginAsync();
+        var host = cluster.Node.Host;
+        var archives = host.Context.Archives;
+        var rollback = host.Running!.Admin.Deployments.Rollback;
+        await DeployWorkingAsync("second", inCall);
+        var compared = archives.FolderOf(host.Pipeline.Deployment.Archive!);
+        await DeployWorkingAsync("third", inCall);
+        await File.WriteAllTextAsync(cluster.PathOf("down"), "");
+        await cluster.SendAsync();
+        await cluster.Node.WaitUntilAsync("a comparison", () => Task.FromResult(rollback.Comparisons > 0));
+
+        await cluster.DeployAsync("fourth");
+        await cluster.Node.WaitUntilAsync("the end of the comparison", () => Task.FromResult(!rollback.IsComparing));
+        await archives.MaintainAsync(default);
+
+        Directory.Exists(compared).ShouldBeFalse();
+    }
+
+    [Fact]
     public async Task Replaced_CSharp_code_is_unloaded()
     {
         await cluster.BeginAsync();
@@ -61,6 +83,15 @@ public sealed class DeploymentMemoryTests : IAsyncLifetime
         }
 
         await cluster.Node.WaitUntilAsync("the node frees the old code", () => Task.FromResult(contexts.Count(context => context.IsAlive) <= 2));
+    }
+
+    // A comparison skips code whose success is not yet in the store.
+    private async Task DeployWorkingAsync(string tag, string inCall)
+    {
+        await cluster.DeployAsync(tag, inCall);
+        await cluster.SendAsync(tag);
+        var store = cluster.Node.Host.Context.Dependencies.Store;
+        await cluster.Node.WaitUntilAsync("the stored success", async () => (await store.ReadTrialsAsync(default)).TrueForAll(trial => trial.HasWorked));
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]
