@@ -44,6 +44,9 @@ internal readonly record struct CallOutcome(CallOutcomeKind Kind, ReadOnlyMemory
     /// <summary>True for the error of a call whose code cannot be loaded.</summary>
     public bool IsUnloadable { get; init; }
 
+    /// <summary>True for a success in an instance that other calls do not get. Such a success does not show that the shared instance works.</summary>
+    public bool IsInconclusive { get; init; }
+
     public bool IsSuccess => Kind is CallOutcomeKind.Result or CallOutcomeKind.Nothing;
 
     /// <summary>The outcome of a call that was withdrawn before its code ran.</summary>

@@ -42,6 +42,9 @@ internal sealed record ModuleCall(CallId Id, ModuleConfiguration Module, ModuleI
 
     /// <summary>True for a copy of a call that only tests whether the module works.</summary>
     public bool IsProbe { get; init; }
+
+    /// <summary>True for the probe of a call that has succeeded in a separate instance. The shared instance runs such a probe.</summary>
+    public bool IsHarmless { get; init; }
 }
 
 /// <summary>Compares calls by reference. It hashes their ids, because the first identity hash of an object is slow.</summary>

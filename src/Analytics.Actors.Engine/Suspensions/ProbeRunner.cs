@@ -8,7 +8,10 @@ internal sealed class ProbeRunner(ISupervisorHost host)
 {
     // A record with a wrong future timestamp must not remain the control forever.
     private const long ControlLifetimeMs = 60_000;
+    private const int HarmlessMax = 1_000;
 
+    // The calls whose probe has had an inconclusive success. If every probe needed two calls, a throttled service would always reject the second one.
+    private readonly HashSet<CallId> harmless = [];
     private readonly List<ModuleCall> delayed = [];
     private (ModuleCall Copy, ModuleCall Original)? running;
     private (CallId Call, ReadOnlyMemory<byte> State, CallOutcome Outcome)? kept;
@@ -31,7 +34,7 @@ internal sealed class ProbeRunner(ISupervisorHost host)
     public CallOutcome? OutcomeOf(ModuleCall call)
     {
         if (kept is not var (id, state, outcome)) return null;
-        if (id != call.Id with { Attempt = 0 }) return null;
+        if (id != IdOf(call)) return null;
         // An operator may have reset the private state since the probe began.
         return state.Span.SequenceEqual(call.Input.State.Span) ? outcome : null;
     }
@@ -47,15 +50,25 @@ internal sealed class ProbeRunner(ISupervisorHost host)
     public void Start(ModuleCall call)
     {
         // Without an id, the probe is not canceled together with the calls of its shard.
-        running = (call with { Id = default, IsProbe = true, TraceParents = [] }, call);
+        running = (call with { Id = default, IsProbe = true, IsHarmless = harmless.Contains(IdOf(call)), TraceParents = [] }, call);
         host.Run(running.Value.Copy);
+    }
+
+    /// <summary>Starts the running probe again after an inconclusive success. Returns false for any other call.</summary>
+    public bool TryRepeat(ModuleCall call)
+    {
+        if (running is not var (copy, original) || !ReferenceEquals(copy, call)) return false;
+        if (harmless.Count == HarmlessMax) harmless.Clear();
+        harmless.Add(IdOf(original));
+        Start(original);
+        return true;
     }
 
     /// <summary>Returns the call that the probe has copied, or null if the probe was given up.</summary>
     public ModuleCall? End(ModuleCall probe, in CallOutcome outcome)
     {
         if (running is not var (copy, original) || !ReferenceEquals(copy, probe)) return null;
-        if (outcome.IsSuccess) kept = (original.Id with { Attempt = 0 }, original.Input.State, outcome);
+        if (outcome.IsSuccess) kept = (IdOf(original), original.Input.State, outcome);
         var hasControlFailed = !outcome.IsSuccess && ReferenceEquals(original, control?.Call);
         Reset(keepsControl: !hasControlFailed);
         return original;
@@ -79,6 +92,8 @@ internal sealed class ProbeRunner(ISupervisorHost host)
     }
 
     public void Abandon(Predicate<ModuleCall> isAbandoned) => delayed.RemoveAll(isAbandoned);
+
+    private static CallId IdOf(ModuleCall call) => call.Id with { Attempt = 0 };
 
     private static bool Overlap(ModuleCall one, ModuleCall other) =>
         one.Module.HandlerOf is null ? one.Input.Station == other.Input.Station : one.Id.Shard == other.Id.Shard;

@@ -84,6 +84,12 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
     /// <param name="releases">False for a timed-out call whose code is still running.</param>
     public void Returned(ModuleCall call, in CallOutcome outcome, bool releases, long nowMs)
     {
+        if (outcome.IsInconclusive && probes.TryRepeat(call))
+        {
+            Attempts.Add(outcome);
+            return;
+        }
+
         var probed = call.IsProbe ? probes.End(call, outcome) : null;
         if (probed is not null) ProbeReturned(probed, outcome, nowMs);
         else CallEnded(call, outcome, releases, nowMs);
@@ -198,7 +204,8 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
         var isOldCode = excuse == Excuse.OldCode;
         // A failure always has the version of the current code.
         if (outcome.IsSuccess || !isOldCode) Attempts.Add(outcome);
-        if (outcome.IsSuccess && excuse == Excuse.None) Succeeded(call, startedMs, nowMs);
+        var showsWorkingModule = outcome is { IsSuccess: true, IsInconclusive: false } && excuse == Excuse.None;
+        if (showsWorkingModule) Succeeded(call, startedMs, nowMs);
 
         var hasFailed = !outcome.IsSuccess && outcome.Kind != CallOutcomeKind.Deferred;
         if (!hasFailed) host.Post(new CallReturned(call.Id, outcome, true));

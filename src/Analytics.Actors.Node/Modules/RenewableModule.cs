@@ -99,6 +99,8 @@ internal sealed class RenewableModule(VersionedModule first, Func<VersionedModul
         }
     }
 
+    public bool IsShared(IModule instance) => instance == current || instance == candidate;
+
     public void Returned(IModule instance, ScheduledCall call, bool isSuccess)
     {
         var isHealthy = candidate is null && !firstFailures.HasAny;

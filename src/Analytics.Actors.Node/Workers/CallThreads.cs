@@ -179,6 +179,7 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
             var result = module.CallAsync(call.Call.Input, cancellation);
             CrashPoint.Reached(CrashPoint.ModuleRunning);
             outcome = CallOutcome.Of(await result.ConfigureAwait(false));
+            if (source?.IsShared(module) == false) outcome = Inconclusive(outcome);
         }
         catch (Exception failure)
         {
@@ -191,6 +192,8 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
     }
 
     private static IModule? InstanceFor(ScheduledCall call) => call.Code is IInstanceSource source ? source.Take(call) : call.Code;
+
+    private static CallOutcome Inconclusive(CallOutcome outcome) => outcome with { IsInconclusive = outcome.IsSuccess };
 
     // Returns the outcomes of the stations, or else the error of the whole group.
     private static async ValueTask<(CallOutcome[]?, CallOutcome)> CallAsync(ScheduledCall call, CallGroup group, CancellationToken cancellation)
@@ -206,6 +209,7 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
             var returned = VectorizedCode.CallAsync(module, group.Inputs(), cancellation);
             CrashPoint.Reached(CrashPoint.ModuleRunning);
             outcomes = await returned.ConfigureAwait(false);
+            if (source?.IsShared(module!) == false) outcomes = Array.ConvertAll(outcomes, Inconclusive);
         }
         catch (Exception failure)
         {

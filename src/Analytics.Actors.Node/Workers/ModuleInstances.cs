@@ -17,6 +17,9 @@ internal interface IInstanceSource
     /// <summary>Returns the instance for a call. This may run a constructor.</summary>
     IModule Take(ScheduledCall call);
 
+    /// <summary>Returns true if ordinary calls get this instance. A success of any other instance is <see cref="CallOutcome.IsInconclusive"/>.</summary>
+    bool IsShared(IModule instance);
+
     void Returned(IModule instance, ScheduledCall call, bool isSuccess);
 }
 

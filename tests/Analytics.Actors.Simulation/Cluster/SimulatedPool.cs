@@ -125,7 +125,9 @@ internal sealed class SimulatedPool : ISupervisorHost
         {
             run.Observe(process, call, outcome);
             if (!isTimeout) Vacate(call);
-            Supervisor[call.Module.Name].Returned(call, outcome with { DurationMs = takesMs / run.GroupSize }, !isTimeout, World.NowMs);
+            var isInconclusive = outcome.IsInconclusive && !process.Cluster.Bug.TrustsOwnInstances;
+            var reported = outcome with { DurationMs = takesMs / run.GroupSize, IsInconclusive = isInconclusive };
+            Supervisor[call.Module.Name].Returned(call, reported, !isTimeout, World.NowMs);
             // A pool replaces a worker that does not stop.
             if (isTimeout) World.After(stopsAfterMs ?? 100, () => process.Post(() => Stop(call, isReleased: stopsAfterMs is not null)));
             Dispatch();

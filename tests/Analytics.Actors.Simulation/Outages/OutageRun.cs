@@ -99,6 +99,7 @@ internal sealed class OutageRun : IPooledModules
         return kind switch
         {
             null => (workload.OutcomeOf(call), 0),
+            OutageKind.StaleWorkers when SucceedsInOwnInstance(call) => (workload.OutcomeOf(call) with { IsInconclusive = true }, 0),
             OutageKind.SomeStations or OutageKind.Flaky => (new CallOutcome(CallOutcomeKind.Error, default, "partial outage"), 0),
             OutageKind.ServiceHangs => (new CallOutcome(CallOutcomeKind.Timeout, default, Down), Cluster.World.Between(1, 500)),
             OutageKind.DeployedHangs => (new CallOutcome(CallOutcomeKind.Timeout, default, Down), null),
@@ -109,7 +110,7 @@ internal sealed class OutageRun : IPooledModules
     public void Observe(SimulatedProcess process, ModuleCall call, CallOutcome outcome)
     {
         var stations = failing.GetValueOrDefault((process.Name, call.Module.Name)) ?? (failing[(process.Name, call.Module.Name)] = []);
-        if (outcome.IsSuccess) stations.Clear();
+        if (outcome is { IsSuccess: true, IsInconclusive: false }) stations.Clear();
         if (outcome.Reason != Down) return;
         failed[(process.Name, call.Id)] = call;
         // A real pool cancels the calls of a shard that it has given up.
@@ -128,6 +129,13 @@ internal sealed class OutageRun : IPooledModules
     }
 
     public void Renew(SimulatedProcess process, string module) => loadedMs[(process, module)] = Cluster.World.NowMs - World.StartMs;
+
+    // An input that has failed before can be mistaken for the one that broke the workers.
+    private bool SucceedsInOwnInstance(ModuleCall call)
+    {
+        var mayHaveFailed = call.IsProbe || call.IsRepeat;
+        return mayHaveFailed && !call.IsHarmless && workload.OutcomeOf(call).IsSuccess && Cluster.World.Chance(0.5);
+    }
 
     private bool IsLagging(ModuleCall call) => call.Module.Name == OutageWorkload.First && call.Input.Station == workload.Stations[0] && outages.Any(
         outage => outage.Kind == OutageKind.NewerRecords && outage.FromMs - (OutageWorkload.SeqOf(call) * OutageWorkload.StepMs) is > 0 and < 4_000);

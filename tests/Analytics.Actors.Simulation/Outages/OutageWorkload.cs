@@ -13,7 +13,7 @@ internal enum OutageKind
 {
     ServiceRefuses, ServiceHangs, DeployedRaises, DeployedHangs, Unloadable,
 
-    /// <summary>The calls fail until their process renews its workers after the end of the outage.</summary>
+    /// <summary>The calls fail until their process renews its workers after the end of the outage. Some get an instance of their own.</summary>
     StaleWorkers,
 
     /// <summary>Only the records after the start of the outage fail. The calls of one station lag behind, and still succeed.</summary>

@@ -46,6 +46,7 @@ internal static class OutageBugs
         InEffects("broken-module-pauses", "outage-transparent: a module that has never worked pauses no other module",
             effect => effect is ReportHeldCalls held ? held with { HasWorked = true } : effect),
         () => new("stale-workers", "outage-transparent: a failed probe renews the workers") { KeepsWorkers = true },
+        () => new("own-instance-refutes", "outage-transparent: a success in an instance of its own is no evidence") { TrustsOwnInstances = true },
         InEffects("older-success-refutes", "outage-transparent: a success for an older record is no evidence about a newer one",
             effect => effect is BeginCall begin ? new BeginCall(begin.Call with { RecordMs = World.StartMs }) : effect),
         InDeadLetters("discard-failed-calls", "failures-kept: a failed call becomes a dead letter", one => one.Reason.Code == DeadLetter.CallFailed ? null : one),

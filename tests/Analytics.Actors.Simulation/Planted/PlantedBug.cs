@@ -107,6 +107,9 @@ internal record PlantedBug(string Name, string Breaks)
     /// <summary>The host never replaces the workers of a module.</summary>
     public bool KeepsWorkers { get; init; }
 
+    /// <summary>The host reports a success in an instance of its own like any other.</summary>
+    public bool TrustsOwnInstances { get; init; }
+
     /// <summary>Makes the host of exactly-once output break the protocol.</summary>
     public TransactionBug Transactions { get; init; }
 

@@ -121,6 +121,55 @@ public class ModuleSupervisorTests
         bench.IsSuspended.ShouldBeTrue();
     }
 
+    [Fact]
+    public void An_inconclusive_success_has_a_result_and_makes_no_failure_final()
+    {
+        bench.Fail("a", "b");
+        bench.End(bench.Begin("apart"), Result("{}") with { IsInconclusive = true });
+        bench.Fail("c");
+        bench.Outcomes.ShouldBe(["apart Result", "a Deferred", "b Deferred", "c Deferred"]);
+    }
+
+    [Fact]
+    public void An_inconclusive_control_call_is_repeated()
+    {
+        bench.End(bench.Begin("good"), Result("{}"));
+        bench.Fail("a", "b", "c");
+        bench.Supervisor["m"].Admit(bench.NewCall("good")).ShouldBeFalse();
+        bench.End(bench.Started[0].Call, Result("{}") with { IsInconclusive = true });
+        bench.Outcomes.ShouldBe(["good Result"]);
+        bench.Started.Select(started => started.Call.IsProbe).ShouldBe([true, true], "the calls of a station must not overlap");
+        bench.End(bench.Started[1].Call, Error("down"));
+        bench.IsSuspended.ShouldBeTrue();
+    }
+
+    [Fact]
+    public void A_later_probe_of_an_inconclusive_call_needs_only_one_request_to_a_throttled_service()
+    {
+        var oldest = bench.NewCall("a");
+        bench.Offer = kind => kind == ProbeKind.Oldest ? oldest : bench.NewCall("newest");
+        bench.Fail("a", "b", "c");
+        bench.Advance(1_100);
+        bench.End(bench.Started[0].Call, Result("{}") with { IsInconclusive = true });
+        bench.ProbeOutcome = Error("too many requests");
+        bench.End(bench.Started[1].Call, Error("too many requests"));
+        bench.Advance(7_000);
+        bench.Started.Skip(2).Select(probe => (probe.Call.Input.Station, probe.Call.IsHarmless)).ShouldBe([("newest", false), ("a", true)]);
+    }
+
+    [Fact]
+    public void An_inconclusive_probe_ends_no_suspension_and_is_repeated_at_once()
+    {
+        bench.Offer = kind => bench.NewCall($"{kind}");
+        bench.ProbeOutcome = Result("{}") with { IsInconclusive = true };
+        bench.Fail("a", "b", "c");
+        bench.Advance(1_100);
+        bench.IsSuspended.ShouldBeTrue();
+        bench.Started.Select(probe => (probe.Call.Input.Station, probe.Call.IsHarmless)).ShouldBe([("Oldest", false), ("Oldest", true)]);
+        bench.End(bench.Started[1].Call, Result("{}"));
+        bench.IsSuspended.ShouldBeFalse();
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
