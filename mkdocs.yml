@@ -64,7 +64,6 @@ nav:
           - operations.md
           - backlogs.md
           - upgrade.md
-          - upgrade-earlier.md
       - Recover:
           - node-down.md
           - outages.md
