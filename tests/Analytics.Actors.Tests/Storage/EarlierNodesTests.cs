@@ -30,6 +30,8 @@ public sealed class EarlierNodesTests(PostgreSqlServer server) : IClassFixture<P
     [Theory]
     [InlineData("cd216856-killed.db.gz")]
     [InlineData("cd216856-killed.sql.gz")]
+    [InlineData("5177b834-killed.db.gz")]
+    [InlineData("5177b834-killed.sql.gz")]
     public async Task An_unfinished_upgrade_to_the_last_release_blocks_the_start(string name)
     {
         using var released = new ReleasedStore(name, server);

@@ -58,6 +58,8 @@ public sealed partial class ReleasedStoreTests
     [InlineData(EighthKilledOnServer)]
     [InlineData(NinthKilled)]
     [InlineData(NinthKilledOnServer)]
+    [InlineData(TenthKilled)]
+    [InlineData(TenthKilledOnServer)]
     public void The_calls_of_a_suspended_module_run_with_their_stored_inputs_and_complete_their_batches(string name)
     {
         using var released = new ReleasedStore(name, server);

@@ -14,7 +14,8 @@ public sealed partial class ReleasedStoreTests
 {
     private const string Check = "check", CheckReport = "check_report", CheckWindow = "check_window";
 
-    public static TheoryData<string> WithFailedCalls => [NinthStopped, NinthKilled, NinthStoppedOnServer, NinthKilledOnServer];
+    public static TheoryData<string> WithFailedCalls =>
+        [NinthStopped, NinthKilled, NinthStoppedOnServer, NinthKilledOnServer, TenthStopped, TenthKilled, TenthStoppedOnServer, TenthKilledOnServer];
 
     [Theory, Trait("Tier", "Gate")]
     [MemberData(nameof(WithFailedCalls))]

@@ -64,6 +64,10 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
     private const string NinthStopped = "cd216856-stopped.db.gz", NinthKilled = "cd216856-killed.db.gz",
         NinthStoppedOnServer = "cd216856-stopped.sql.gz", NinthKilledOnServer = "cd216856-killed.sql.gz";
 
+    /// <summary>Databases of the tenth release, which also record their Kafka cluster and a report of their node.</summary>
+    private const string TenthStopped = "5177b834-stopped.db.gz", TenthKilled = "5177b834-killed.db.gz",
+        TenthStoppedOnServer = "5177b834-stopped.sql.gz", TenthKilledOnServer = "5177b834-killed.sql.gz";
+
     public static TheoryData<string> WithStations =>
     [
         Stopped, StoppedLater, Killed, KilledOnServer, SecondStopped, SecondKilled, ThirdStopped, ThirdKilled, ThirdStoppedOnServer,
