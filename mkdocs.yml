@@ -64,6 +64,7 @@ nav:
           - operations.md
           - backlogs.md
           - upgrade.md
+          - CHANGELOG.md
       - Recover:
           - node-down.md
           - outages.md

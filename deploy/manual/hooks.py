@@ -12,8 +12,10 @@ from urllib.parse import unquote, urljoin, urlsplit
 
 log = logging.getLogger("mkdocs.manual")
 
+# This page is in the root of the repository, but the site has it beside the pages of docs.
+CHANGELOG = "CHANGELOG.md"
 FENCED_BLOCK = re.compile(r"(^ *```.*?^ *```$)", re.MULTILINE | re.DOTALL)
-RELATIVE_LINK = re.compile(r"\[(?P<text>[^\[\]]*(?:\[\][^\[\]]*)*)\]\((?P<target>\.\./[^\s)]+)\)")
+RELATIVE_LINK = re.compile(r"\[(?P<text>[^\[\]]*(?:\[\][^\[\]]*)*)\]\((?P<target>(?:\.\.|docs)/[^\s)]+)\)")
 # These words tell the tests of the manual how to run a block.
 RUN_MODE = re.compile(r"^( *```sh) (?:retry|background|skip)$", re.MULTILINE)
 UNKNOWN_LEXERS = {"```jsonc": "```json", "```txt": "```text"}
@@ -29,6 +31,12 @@ def on_config(config: Any) -> None:
     config["mdx_configs"]["toc"]["slugify"] = slugify
 
 
+def on_files(files: Any, config: Any) -> None:
+    # The linters run without MkDocs, so its class File cannot be imported.
+    file_class = type(files.get_file_from_path("README.md"))
+    files.append(file_class(CHANGELOG, os.path.dirname(config["config_file_path"]), config["site_dir"], config["use_directory_urls"]))
+
+
 def on_nav(nav: Any, config: Any, files: Any) -> None:
     listed = {page.file.src_uri for page in nav.pages}
     for file in files.documentation_pages():
@@ -37,18 +45,19 @@ def on_nav(nav: Any, config: Any, files: Any) -> None:
 
 
 def on_page_markdown(markdown: str, page: Any, **_: Any) -> str:
-    folder = posixpath.join("docs", posixpath.dirname(page.file.src_uri))
     parts = FENCED_BLOCK.split(markdown)
-    parts[::2] = [RELATIVE_LINK.sub(lambda link: rewrite_link(link, folder), prose) for prose in parts[::2]]
+    parts[::2] = [RELATIVE_LINK.sub(lambda link: rewrite_link(link, page.file.src_uri), prose) for prose in parts[::2]]
     parts[1::2] = map(rewrite_fence, parts[1::2])
     return "".join(parts)
 
 
-def rewrite_link(link: re.Match[str], folder: str) -> str:
-    """The site contains only docs. A link to another file leads to ANALYTICS_SOURCE_URL, or shows the file's path as a tooltip."""
+def rewrite_link(link: re.Match[str], page: str) -> str:
+    """A link to a file that the site lacks leads to ANALYTICS_SOURCE_URL, or shows the file's path as a tooltip."""
+    site_folder = posixpath.dirname(page)
+    folder = "" if page == CHANGELOG else posixpath.join("docs", site_folder)
     path = posixpath.normpath(posixpath.join(folder, link["target"]))
-    if path.startswith("docs/"):
-        return link[0]
+    if path.startswith(("docs/", CHANGELOG)):
+        return f"[{link['text']}]({posixpath.relpath(path.removeprefix('docs/'), site_folder or '.')})"
     if source := os.environ.get("ANALYTICS_SOURCE_URL"):
         return f"[{link['text']}]({source.rstrip('/')}/{path})"
     return f'<abbr title="In the repository: {path}">{link["text"]}</abbr>'
