@@ -5,7 +5,7 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 # shellcheck source=tests/runner/common.sh
 . "$root/tests/runner/common.sh"
 # The commits of all releases, oldest first.
-releases=(9b3b363 777a7d7 85c1fdb2 978e3610 9f47ebef e719140a cb597572 7d826edc cd216856)
+releases=(9b3b363 777a7d7 85c1fdb2 978e3610 9f47ebef e719140a cb597572 7d826edc cd216856 5177b834)
 usage() {
   cat <<'END'
 Build the last release into .run/releases, and print the value for ANALYTICS_TEST_RELEASE. An existing build is reused.

@@ -22,8 +22,8 @@ from datetime import datetime, timedelta
 from typing import Any, Dict, List, Optional, Union
 
 from analytics_actors import NoResult
-from analytics_actors.grids import hourly
 from expected_load import expected_load
+from measured_load import measured_hours
 
 
 @dataclass(frozen=True)
@@ -50,7 +50,7 @@ class Settings:
 
 def fees(station_id: str, module_input: Dict[str, Any], settings: Settings = Settings()) -> Union[Dict[str, Any], NoResult]:
     """Tomorrow's fees of one station: see the module's description."""
-    module_input = hourly(module_input)
+    module_input = measured_hours(module_input)
     times = module_input.get("sendTime") or []
     by_gun = [[kw for kw in row if kw is not None] for row in module_input.get("outputPowerPerGunAvg") or []]
     # Some stations send no totals.

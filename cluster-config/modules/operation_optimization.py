@@ -33,10 +33,10 @@ from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Tuple, Union
 
 import battery_history
 from analytics_actors import NoResult, State
-from analytics_actors.grids import hourly
 from battery_controller import Rules, Site, expected_flows, for_basic_controllers
 from battery_reading import timed_reading
 from expected_load import expected_load
+from measured_load import measured_hours
 from peak_shaving import Billing, Shaving, shave
 
 METHOD = "value-of-stored-energy/3"
@@ -147,7 +147,7 @@ def plan(
     station_id: str, module_input: Dict[str, Any], settings: Settings = Settings(), state: Optional[State] = None,
 ) -> Union[Dict[str, Any], NoResult]:
     """The plan of one station: see the module's description."""
-    hours = hourly(module_input)
+    hours = measured_hours(module_input)
     loads = _loads(hours)
     if loads is None:
         return NoResult("the input has neither a load forecast with its times nor an hour of measured load")
@@ -375,7 +375,9 @@ def _loads(module_input: Dict[str, Any]) -> Optional[Loads]:
         return Loads(start, [(1.0, [0.0] * HOURS), (2.0, coming), (1.0, [2 * load for load in coming])], coming, mean)
     days = [(1.0, coming)] if told else []
     for first in range(len(history) - HOURS, -1, -HOURS)[:DAYS_BACK]:
-        days.append((1.0, complete(history[first:first + HOURS])))
+        day = history[first:first + HOURS]
+        if any(load is not None for load in day):
+            days.append((1.0, complete(day)))
     last_day = [load for load in history[-HOURS:] if load is not None]
     return Loads(start, days or [(1.0, complete([]))], last_day or known, mean, history=history)
 

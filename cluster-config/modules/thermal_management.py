@@ -23,8 +23,8 @@ from typing import Any, Dict, List, Optional, Union
 
 from air_temperature import air_of
 from analytics_actors import NoResult
-from analytics_actors.grids import hourly
 from expected_load import expected_load
+from measured_load import measured_hours
 
 HOURS = 24
 # Of levels that take as much the first is chosen: the highest switches least.
@@ -76,7 +76,7 @@ def cool(station_id: str, module_input: Dict[str, Any], settings: Settings = Set
     hosts = {host["hostCode"]: host.get("dcPower") or [] for host in module_input.get("device_host_dcdc") or []}
     capacity = settings.moduleKw * sum(map(len, hosts.values()))
     times, forecast = module_input.get("forecastTime") or [], expected_load(module_input)
-    past = _past(hourly(module_input))
+    past = _past(measured_hours(module_input))
     measured = [kw for kw in past if kw is not None]
     if capacity == 0:
         return NoResult("no host has reported its power modules")

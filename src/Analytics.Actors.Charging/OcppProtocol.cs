@@ -98,11 +98,17 @@ internal sealed class OcppProtocol : IObservingProtocol
     {
         OcppView.Availability => new AvailabilityWindow(context),
         OcppView.Attempts => new AttemptsWindow(context),
+        OcppView.Errors when IsPresentStateOfSite(context.Topic) => new ErrorsWindow(context),
         _ => null,
     };
 
     public InputFragment? RestoreView(InputFragment fields) => AvailabilityFragment.Restore(fields);
 
+    public DeadLetter Redact(DeadLetter deadLetter, PipelineConfiguration pipeline) => IdTags.Redact(deadLetter, pipeline);
+
     public ISourceObserver? CreateSourceObserver(TopicConfiguration deviceWindow, ShardSettings settings, ShardOutputs outputs) =>
         deviceWindow.HasReliability ? new ChargerSource(deviceWindow, settings, outputs) : null;
+
+    private static bool IsPresentStateOfSite(TopicConfiguration topic) =>
+        topic is { Lookup: not null, Window: 1, Mode: UpdateMode.Append, Shape: ShapeKind.Fields };
 }

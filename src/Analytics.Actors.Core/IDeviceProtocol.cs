@@ -51,4 +51,7 @@ internal interface IDeviceProtocol
 
     /// <summary>Returns the fragment of a view from its JSON form, or null if the protocol has no class for these fields.</summary>
     public InputFragment? RestoreView(InputFragment fields);
+
+    /// <summary>Returns the dead letter without the personal data that the pipeline's views leave out.</summary>
+    public DeadLetter Redact(DeadLetter deadLetter, PipelineConfiguration pipeline);
 }

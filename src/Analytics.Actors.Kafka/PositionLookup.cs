@@ -188,6 +188,10 @@ internal sealed class PositionLookup : IDisposable
     public async Task<string?> CompactionWarningAsync(string topic, long? ageMs) =>
         await IsEmbeddedAsync().ConfigureAwait(false) ? null : await Compaction.WarningAsync(admin, topic, ageMs, timeout).ConfigureAwait(false);
 
+    /// <inheritdoc cref="Compaction.IsEnabledAsync"/>
+    public async Task<bool> IsCompactedAsync(string topic) =>
+        !await IsEmbeddedAsync().ConfigureAwait(false) && await Compaction.IsEnabledAsync(admin, topic, timeout).ConfigureAwait(false);
+
     /// <summary>
     /// Resolves a position when the log's range is already known. Earliest and latest then need no request, so a node that is assigned a thousand
     /// partitions starts reading immediately.

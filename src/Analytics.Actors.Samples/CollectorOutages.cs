@@ -4,7 +4,7 @@ namespace Analytics.Actors.Samples;
 internal static class CollectorOutages
 {
     /// <summary>A longer run of measured zeros is kept, because the station may be out of service.</summary>
-    public const int HoursMax = 3 * Day;
+    private const int HoursMax = 3 * Day;
 
     private const int Day = 24, HoursMin = 3;
 
@@ -13,10 +13,10 @@ internal static class CollectorOutages
 
     /// <summary>
     /// Replaces improbable runs of zeros by NaN. The probability of a run is estimated from how often the same hours are zero on other
-    /// days. A run that has not ended or that lasts for more than <paramref name="hoursMax"/> is kept.
+    /// days. A run that has not ended or that lasts for more than <see cref="HoursMax"/> is kept.
     /// </summary>
     /// <param name="kw">Hourly values, oldest first.</param>
-    public static void Remove(Span<double> kw, int hoursMax = HoursMax)
+    public static void Remove(Span<double> kw)
     {
         Span<int> known = stackalloc int[Day], zeros = stackalloc int[Day];
         for (var hour = 0; hour < kw.Length; hour++)
@@ -37,7 +37,7 @@ internal static class CollectorOutages
                 logProbability += inRun * Math.Log((zeros[hour] - inRun + 0.5) / (known[hour] - inRun + 1));
             }
 
-            if (length >= HoursMin && length <= hoursMax && logProbability < Math.Min(LogProbabilityMax, LogProbabilityPerHourMax * length))
+            if (length >= HoursMin && length <= HoursMax && logProbability < Math.Min(LogProbabilityMax, LogProbabilityPerHourMax * length))
                 kw.Slice(start, length).Fill(double.NaN);
             start += length;
         }

@@ -31,13 +31,14 @@ public sealed class EvaluationModel(EvaluationSettings settings) : SynchronousMo
         var grid = StationGrid.Read(input);
         var modules = PowerModules(TolerantInput.Element(input, "device_host_dcdc"));
         var hosts = AcHosts(TolerantInput.Element(input, "device_host_acdc"));
+        var tariffs = TariffHistory.Of(input, Tariff.Read(input, tariffKinds), grid);
         if (grid is null && modules.Units == 0 && hosts.Units == 0)
-            return ModuleResult.NoResult("the input has neither power values nor equipment in device_host_dcdc or device_host_acdc");
+            return tariffs.SaveIn(ModuleResult.NoResult("the input has neither power values nor equipment in device_host_dcdc or device_host_acdc"));
         var starts = grid?.Starts ?? default;
         var load = Load.Of(grid);
-        var revenue = Revenue(grid, Tariff.Read(input, tariffKinds));
+        var revenue = Revenue(grid, tariffs);
 
-        return ModuleResult.Write(writer =>
+        return tariffs.SaveIn(ModuleResult.Write(writer =>
         {
             WriteTime(writer, "windowFrom", starts.IsEmpty ? default : starts.Span[0], 0);
             WriteTime(writer, "windowTo", starts.IsEmpty ? default : starts.Span[^1], grid?.PeriodHours ?? 0);
@@ -57,18 +58,22 @@ public sealed class EvaluationModel(EvaluationSettings settings) : SynchronousMo
             ResultWriting.WriteNumber(writer, "equipmentAtWorkShare", modules.And(hosts).Share);
             ResultWriting.WriteNumber(writer, "dcPowerKw", modules.PowerKw);
             ResultWriting.WriteNumber(writer, "acPowerKw", hosts.PowerKw);
-        });
+        }));
     }
 
     private static double? GunUtilisation(ModuleInput input)
     {
         if (!TolerantInput.TrySeries(input, "outputPowerPerGunAvg", out var series)) return null;
+        var isFilled = StationGrid.FindFilled(input, series.Rows);
         int known = 0, used = 0;
-        foreach (var value in series.Values.Span[..(series.Rows * series.Columns)])
+        for (var row = 0; row < series.Rows; row++)
         {
-            if (!double.IsFinite(value)) continue;
-            known++;
-            if (value > 0) used++;
+            if (isFilled[row]) continue;
+            foreach (var value in series.Row(row))
+            {
+                if (double.IsFinite(value)) known++;
+                if (double.IsFinite(value) && value > 0) used++;
+            }
         }
 
         return known == 0 ? null : (double)used / known;
@@ -100,9 +105,9 @@ public sealed class EvaluationModel(EvaluationSettings settings) : SynchronousMo
         return knownMs == 0 ? null : (double)occupiedMs / knownMs;
     }
 
-    private static (double Electricity, double Service, double? PricedShare)? Revenue(StationGrid? grid, Tariff? tariff)
+    private static (double Electricity, double Service, double? PricedShare)? Revenue(StationGrid? grid, TariffHistory tariffs)
     {
-        if (grid is null || grid.Starts.IsEmpty || tariff is null) return null;
+        if (grid is null || grid.Starts.IsEmpty || tariffs.IsEmpty) return null;
         var starts = grid.Starts.Span;
         double electricity = 0, service = 0, priced = 0, energy = 0;
         for (var period = 0; period < grid.AverageKw.Length; period++)
@@ -111,7 +116,7 @@ public sealed class EvaluationModel(EvaluationSettings settings) : SynchronousMo
             if (double.IsNaN(kwh)) continue;
             energy += Math.Abs(kwh);
             if (kwh == 0 || starts[period] == default) continue;
-            var (periodElectricity, periodService, periodPriced) = tariff.Price(starts[period], grid.PeriodHours, kwh);
+            var (periodElectricity, periodService, periodPriced) = tariffs.Price(starts[period], grid.PeriodHours, kwh);
             electricity += periodElectricity;
             service += periodService;
             priced += Math.Abs(periodPriced);

@@ -23,9 +23,6 @@ public sealed class LoadPrediction : SynchronousModule
         if (Array.TrueForAll(grid.AverageKw, double.IsNaN)) return ModuleResult.NoResult("the grid has no complete hour with a power value yet");
         var newest = NewestStart(grid);
         var history = LoadHistory.Of(grid, newest, input.State);
-        // The zeros of a long gap come from "fill" and were not measured.
-        if (input.Quality.FilledPeriods.Any(topic => topic.Value * periods.PeriodHours > CollectorOutages.HoursMax))
-            CollectorOutages.Remove(history.Kw, int.MaxValue);
         var days = new DayTypes(input);
         var forecast = AnalogDays.Forecast(history.Kw, history.IncompleteHours, hour => newest is { } last && days.IsFree(last.AddHours(hour + 1)));
         if (!Array.TrueForAll(forecast.Mean, double.IsFinite)) return ModuleResult.NoResult("the grid's power values do not give a finite forecast");

@@ -37,8 +37,30 @@ internal sealed class StationGrid
     {
         var power = StationSeries(input) ?? SumOverGuns(input);
         if (power is null) return null;
+        var isFilled = FindFilled(input, power.Length);
+        // "fill" also supplies the total of a row that has only the guns' power.
+        var guns = power.Contains(0.0) && SumOverGuns(input) is { } sums && sums.Length == power.Length ? sums : null;
+        for (var row = 0; row < power.Length; row++)
+        {
+            if (isFilled[row]) power[row] = double.NaN;
+            else if (power[row] == 0 && guns is not null && !double.IsNaN(guns[row])) power[row] = guns[row];
+        }
+
+        if (Array.TrueForAll(power, double.IsNaN)) return null;
         var starts = Times(input, power.Length);
         return new StationGrid(power, starts, Period(starts.Span));
+    }
+
+    /// <summary>Returns for each period whether its values come from the grid's <c>fill</c>.</summary>
+    public static bool[] FindFilled(ModuleInput input, int rows)
+    {
+        var isFilled = new bool[rows];
+        var topic = input.Fragments.LastOrDefault(topic => topic.Fragment?.Names.Any(IsPower) == true);
+        foreach (var range in input.Quality.FilledRanges.Where(ranges => ranges.Key == topic.Topic).SelectMany(ranges => ranges.Value))
+            if (range.End.Value <= rows) isFilled.AsSpan(range).Fill(true);
+        return isFilled;
+
+        static bool IsPower(string name) => name is "outputPowerPerStationAvg" or "outputPowerPerGunAvg";
     }
 
     /// <summary>

@@ -33,44 +33,36 @@ internal static class AssumedCodes
 /// <c>feeNo[i]</c> is the code of the tariff kind in interval i. The kind's prices per kWh are <c>{kind}ElectricFee</c> and
 /// <c>{kind}ServerFee</c>.
 /// </summary>
-internal sealed class Tariff
+/// <param name="Runs">The day as runs of positions with the same fees.</param>
+internal sealed record Tariff(int Positions, IReadOnlyList<FeeRun> Runs)
 {
+    public const string Field = "car_price";
+
     private const int HalfHours = 48;
-
-    private readonly double?[] electric;
-    private readonly double?[] service;
-
-    private Tariff(int positions)
-    {
-        electric = new double?[positions];
-        service = new double?[positions];
-    }
-
-    private double PositionHours => 24.0 / electric.Length;
 
     /// <summary>Reads the tariff. Returns null if the input has no prices.</summary>
     public static Tariff? Read(ModuleInput input, IReadOnlyDictionary<string, string> kinds)
     {
-        var price = TolerantInput.Element(input, "car_price");
+        var price = TolerantInput.Element(input, Field);
         if (price.ValueKind != JsonValueKind.Object) return null;
         var codes = TolerantInput.Field(price, "feeNo");
         var count = TolerantInput.Count(codes);
         // A list of any other length is treated as a truncated or overlong list of half hours.
-        var tariff = new Tariff(count is 24 or 96 or 144 or 288 or 1440 ? count : HalfHours);
+        var positions = count is 24 or 96 or 144 or 288 or 1440 ? count : HalfHours;
+        List<FeeRun> runs = [];
         JsonElement before = default;
-        for (var position = 0; position < Math.Min(count, tariff.electric.Length); position++)
+        foreach (var (position, code) in TolerantInput.Items(codes).Take(positions).Index())
         {
-            var code = codes[position];
             // A kind usually applies to several consecutive positions.
-            (tariff.electric[position], tariff.service[position]) = position > 0 && IsSame(code, before)
-                ? (tariff.electric[position - 1], tariff.service[position - 1])
-                : TolerantInput.Code(code) is { } known && kinds.TryGetValue(known, out var kind)
-                ? (Fee(kind + "ElectricFee"), Fee(kind + "ServerFee"))
-                : default;
+            if (position > 0 && IsSame(code, before)) runs[^1] = runs[^1] with { End = position + 1 };
+            else if (TolerantInput.Code(code) is { } known && kinds.TryGetValue(known, out var kind))
+                runs.Add(new FeeRun(position + 1, Fee(kind + "ElectricFee"), Fee(kind + "ServerFee")));
+            else runs.Add(new FeeRun(position + 1, null, null));
             before = code;
         }
 
-        return tariff;
+        if (count < positions) runs.Add(new FeeRun(positions, null, null));
+        return new Tariff(positions, runs);
 
         double? Fee(string name) => TolerantInput.Number(TolerantInput.Field(price, name));
 
@@ -88,15 +80,17 @@ internal sealed class Tariff
         double electricity = 0, services = 0, priced = 0;
         var from = start.TimeOfDay.TotalHours;
         var end = from + hours;
+        var positionHours = 24.0 / Positions;
         while (end - from > 1e-9)
         {
-            var position = (int)Math.Floor(from / PositionHours + 1e-9);
-            var until = Math.Min(end, (position + 1) * PositionHours);
+            var position = (int)Math.Floor(from / positionHours + 1e-9);
+            var run = RunAt(position % Positions);
+            var until = Math.Min(end, (position - (position % Positions) + run.End) * positionHours);
             var part = energyKwh * (until - from) / hours;
-            if (electric[position % electric.Length] is { } fee)
+            if (run.Electric is { } fee)
             {
                 electricity += part * fee;
-                services += part * (service[position % service.Length] ?? 0);
+                services += part * (run.Service ?? 0);
                 priced += part;
             }
 
@@ -105,4 +99,14 @@ internal sealed class Tariff
 
         return (electricity, services, priced);
     }
+
+    private FeeRun RunAt(int position)
+    {
+        var index = 0;
+        while (Runs[index].End <= position) index++;
+        return Runs[index];
+    }
 }
+
+/// <summary>The fees per kWh of the positions from the end of the previous run to <paramref name="End"/>.</summary>
+internal readonly record struct FeeRun(int End, double? Electric, double? Service);

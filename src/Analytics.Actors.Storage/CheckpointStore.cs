@@ -3,6 +3,7 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Engine.Routing;
+using Analytics.Actors.Storage.Brokers;
 using Analytics.Actors.Storage.ChangeLog;
 using Analytics.Actors.Storage.DeadLetters;
 using Analytics.Actors.Storage.Failover;
@@ -102,6 +103,14 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
     public ValueTask<IReadOnlyList<ChangedRule>> PinRulesAsync(IReadOnlyList<RoutingRule> rules, CancellationToken cancellation) =>
         ChangeAsync(session => SourceQueries.PinRulesAsync(session, rules), cancellation);
 
+    /// <summary>Stores a rule, even if it is pinned with another value.</summary>
+    public async ValueTask ReplaceRuleAsync(RoutingRule rule, CancellationToken cancellation) =>
+        await ChangeAsync(session =>
+        {
+            BrokerQueries.WriteRules(session, [rule]);
+            return ValueTask.FromResult(true);
+        }, cancellation).ConfigureAwait(false);
+
     public async ValueTask<ConfigurationVersion?> ReadConfigurationAsync(long? number, CancellationToken cancellation)
     {
         var version = await QueryAsync(session => ConfigQueries.ReadAsync(session, number), cancellation).ConfigureAwait(false);
@@ -113,6 +122,9 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
     /// <exception cref="StoreRefusedException">The store has lost a version that this process has read.</exception>
     public ValueTask<long> ReadConfigurationNumberAsync(CancellationToken cancellation) =>
         StoringLossAsync(QueryAsync(CheckConfigurationAsync, cancellation).AsTask());
+
+    /// <inheritdoc cref="ConfigQueries.IsUpgradeDueAsync"/>
+    public ValueTask<bool> IsUpgradeDueAsync(CancellationToken cancellation) => QueryAsync(ConfigQueries.IsUpgradeDueAsync, cancellation);
 
     public ValueTask<IReadOnlyList<ConfigurationVersion>> ListConfigurationsAsync(CancellationToken cancellation) =>
         QueryAsync(ConfigQueries.ListAsync, cancellation);

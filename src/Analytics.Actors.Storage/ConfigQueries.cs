@@ -1,5 +1,6 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Storage.Nodes;
 
 namespace Analytics.Actors.Storage;
 
@@ -12,10 +13,33 @@ internal static class ConfigQueries
 {
     public const string Lock = "SELECT 1 FROM store FOR NO KEY UPDATE";
 
+    private static readonly string CommonSchema =
+        $"SELECT coalesce(min(supported_schema), {Migrations.Latest}) FROM cluster_node WHERE {NodeQueries.IsExpected}";
+
     private const string Current = "SELECT coalesce(max(number), 0) FROM configuration";
 
     public static async ValueTask<long> ReadNumberAsync(StoreSession session) =>
         (await session.ReadAsync(Current, row => row.Integer(0)).ConfigureAwait(false)).Single();
+
+    /// <summary>Returns true if the current version has the formats of release 0.10, although no node needs them any more.</summary>
+    public static async ValueTask<bool> IsUpgradeDueAsync(StoreSession session)
+    {
+        var schemas = await session.ReadAsync(
+            $"SELECT common_schema, ({CommonSchema}) FROM configuration WHERE number = ({Current})",
+            row => (Applied: row.Integer(0), Common: row.Integer(1))).ConfigureAwait(false);
+        return schemas is [{ Applied: < Migrations.OrderedBatches, Common: >= Migrations.OrderedBatches }];
+    }
+
+    public static async ValueTask RewriteAsync(StoreSession session, Func<string, string> rewrite)
+    {
+        // A text can take megabytes.
+        foreach (var number in await session.ReadAsync("SELECT number FROM configuration", row => row.Integer(0)).ConfigureAwait(false))
+        {
+            var texts = await session.ReadAsync("SELECT text FROM configuration WHERE number = $1", row => row.Text(0), number).ConfigureAwait(false);
+            var rewritten = rewrite(texts[0]);
+            if (rewritten != texts[0]) session.Add("UPDATE configuration SET text = $2 WHERE number = $1", number, rewritten);
+        }
+    }
 
     public static async ValueTask<ConfigurationVersion?> ReadAsync(StoreSession session, long? number) =>
         await session.ReadAsync($"{Select("text")} WHERE number = coalesce(nullif($1, 0), ({Current}))", VersionOf, number ?? 0L)
@@ -31,9 +55,13 @@ internal static class ConfigQueries
         session.Lock(Lock);
         var current = await ReadNumberAsync(session).ConfigureAwait(false);
         if (current != change.Expected) return new ConfigurationOutcome(false, current);
-        if (change.Reroutes && current > 0) Reroute(session, current);
+        // The upgrade moves batches to other shards.
+        var isUpgrade = await IsUpgradeDueAsync(session).ConfigureAwait(false);
+        if ((change.Reroutes || isUpgrade) && current > 0) Reroute(session, current);
+        var commonSchema = isUpgrade ? $"{Migrations.Latest}" : $"coalesce((SELECT max(common_schema) FROM configuration), ({CommonSchema}))";
         session.Add(
-            "INSERT INTO configuration (number, text, applied_by, applied_ms, comment, waves) VALUES ($1, $2, $3, $4, $5, true)",
+            "INSERT INTO configuration (number, text, applied_by, applied_ms, comment, waves, common_schema) "
+            + $"VALUES ($1, $2, $3, $4, $5, true, {commonSchema})",
             current + 1, change.Text, change.By, change.AppliedMs, change.Comment);
         foreach (var pin in change.Pins)
             session.Add("INSERT INTO routing_rule (name, rule) VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET rule = excluded.rule", pin.Name, pin.Rule);
@@ -67,10 +95,14 @@ internal static class ConfigQueries
     }
 
     private static string Select(string text) =>
-        $"SELECT number, {text}, applied_by, applied_ms, comment, waves, coalesce(summary, '') FROM configuration LEFT JOIN deployment ON version = number";
+        $"SELECT number, {text}, applied_by, applied_ms, comment, waves, coalesce(summary, ''), common_schema "
+        + "FROM configuration LEFT JOIN deployment ON version = number";
 
     private static ConfigurationVersion VersionOf(ISqlRow row) =>
-        new(row.Integer(0), row.Text(1), row.Text(2), row.Integer(3), row.Text(4)) { HasExecutionPlans = row.Boolean(5), CodeChange = row.Text(6) };
+        new(row.Integer(0), row.Text(1), row.Text(2), row.Integer(3), row.Text(4))
+        {
+            HasExecutionPlans = row.Boolean(5), CodeChange = row.Text(6), PrecedesUpgrade = row.Integer(7) < Migrations.OrderedBatches,
+        };
 
     private static void Reroute(StoreSession session, long current)
     {

@@ -5,7 +5,7 @@ using Analytics.Actors.Storage.Nodes;
 namespace Analytics.Actors.Storage;
 
 /// <summary>
-/// Keeps this release from opening a store that a node before release 0.9 uses. Such a node would ignore formats that this release always writes.
+/// Keeps this release from opening a store that a node before release 0.10 uses. Such a node would ignore formats that this release always writes.
 /// </summary>
 /// <remarks>After a database outage, the heartbeats of all nodes are old. A node therefore counts as stopped only after this process has reached the
 /// database for a while without seeing a heartbeat of it.</remarks>
@@ -23,7 +23,9 @@ internal sealed class EarlierNodes
     /// <summary>Who has declared a node down, as the cluster's events name it.</summary>
     public const string Author = "upgrade";
 
-    private const string DownReason = "its heartbeats had stopped, and its release is older than 0.9";
+    private const string DownReason = "its heartbeats had stopped, and its release is older than 0.10";
+
+    private static readonly Version OldestPeer = new(0, 10);
 
     private long watchedSinceMs, checkedMs;
 
@@ -33,19 +35,24 @@ internal sealed class EarlierNodes
     public async ValueTask RequireStoppedAsync(StoreSession session, int version)
     {
         if (version < Migrations.ClusterNodes) return;
-        var supportedSchema = version < Migrations.ChangeLog ? "0" : "supported_schema";
-        var isEarlier = $"{supportedSchema} < {Migrations.OldestPeer} AND {NodeQueries.IsExpected}";
-        var nodes = await session.ReadAsync(
-            $"SELECT node, seen_ms, {session.NowMs} FROM cluster_node WHERE {isEarlier} ORDER BY node",
-            row => (Name: row.Text(0), SeenMs: row.Integer(1), NowMs: row.Integer(2))).ConfigureAwait(false);
+        var expected = await session.ReadAsync(
+            $"SELECT node, seen_ms, {session.NowMs}, session, version FROM cluster_node WHERE {NodeQueries.IsExpected} ORDER BY node",
+            row => (Name: row.Text(0), SeenMs: row.Integer(1), NowMs: row.Integer(2), Session: row.Text(3), Version: row.Text(4))).ConfigureAwait(false);
+        var nodes = expected.Where(node => IsEarlier(node.Version)).ToList();
         if (nodes.Count == 0) return;
 
         var running = nodes.Where(node => MayBeRunning(node.SeenMs, node.NowMs)).Select(node => node.Name).ToList();
         if (running.Count > 0) throw StoreChecks.EarlierNodesRun(session.Location, running);
 
         // A node that is only paused stops when it reads its row. The condition spares a successor that has just registered with the same id.
-        var declared = await session.ReadAsync(
-            $"UPDATE cluster_node SET state = {(int)NodeState.Down} WHERE {isEarlier} RETURNING node", row => row.Text(0)).ConfigureAwait(false);
+        List<string> declared = [];
+        foreach (var node in nodes)
+        {
+            declared.AddRange(await session.ReadAsync(
+                $"UPDATE cluster_node SET state = {(int)NodeState.Down} WHERE node = $1 AND session = $2 RETURNING node",
+                row => row.Text(0), node.Name, node.Session).ConfigureAwait(false));
+        }
+
         NodeQueries.Append(session, declared.ConvertAll(node => new ClusterEvent("down", node, null, null, Author, DownReason)));
     }
 
@@ -59,4 +66,6 @@ internal sealed class EarlierNodes
         var watchedSilenceMs = nowMs - Math.Max(seenMs, watchedSinceMs);
         return watchedSilenceMs < SilenceMs;
     }
+
+    private static bool IsEarlier(string version) => Version.TryParse(version.Split('-', '+')[0], out var release) && release < OldestPeer;
 }

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Pipeline;
 
 namespace Analytics.Actors.Storage;
 
@@ -31,6 +32,9 @@ internal sealed partial record Migration(int Number, string Name, string Sql)
 
     /// <summary>Further statements that only PostgreSQL runs.</summary>
     public string PostgreSqlSuffix { get; init; } = "";
+
+    /// <summary>Rewrites the text of every stored configuration version, or is null.</summary>
+    public Func<string, string>? RewritePipeline { get; init; }
 
     /// <summary>The tables that the migration creates.</summary>
     public IEnumerable<string> Tables => CreatedTable().Matches(Sql).Select(table => table.Groups[1].Value);
@@ -420,19 +424,24 @@ internal static class Migrations
                 CREATE INDEX IF NOT EXISTS dead_letter_open_record ON dead_letter (station) WHERE state = 1 AND form <> 0;
                 """),
         new(19, "accepted failures", Sql: "ALTER TABLE code_trial ADD COLUMN accepted Text NOT NULL DEFAULT '';"),
+        // Release 0.10 recorded this number only when it switched the brokers, so that release 0.9 could not misread the offsets.
+        new(20, "switched brokers", Sql: "SELECT 1;"),
+        new(21, "upgrades",
+            // The highest schema that all nodes supported when a version was applied. It selects the formats that nodes write under that version.
+            Sql: "ALTER TABLE configuration ADD COLUMN common_schema Integer NOT NULL DEFAULT 0;")
+        {
+            RewritePipeline = StoredPipelines.StateFormerDefaults,
+        },
     ];
 
     /// <summary>The first schema version that records previous store ids.</summary>
     public const int EarlierRuns = 5;
 
-    /// <summary>The schema version of release 0.9, the oldest release whose nodes may run beside this one.</summary>
-    public const int OldestPeer = 19;
+    /// <summary>The first schema version whose rows of nodes this release can read.</summary>
+    public const int CurrentNodeRows = 19;
 
-    /// <summary>
-    /// The schema version of a store whose brokers were switched. It changes no table, and only keeps earlier releases from misreading the offsets.
-    /// Other stores do not get it, so that release 0.9 can still open them. The next migration must follow an empty one with this number.
-    /// </summary>
-    public const int SwitchedBrokers = 20;
+    /// <summary>The first schema version whose nodes keep the batches of a source partition in order.</summary>
+    public const int OrderedBatches = 21;
 
     /// <summary>The first schema version in which nodes register themselves.</summary>
     public const int ClusterNodes = 6;

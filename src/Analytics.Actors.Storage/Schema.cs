@@ -45,6 +45,7 @@ internal static class Schema
             // Restoring a backup from before this migration over a newer database may leave the migration's tables behind.
             if (version > 0) foreach (var table in migration.Tables) session.Add($"DROP TABLE IF EXISTS {table}");
             await session.ApplyAsync(migration).ConfigureAwait(false);
+            if (migration.RewritePipeline is { } rewrite) await ConfigQueries.RewriteAsync(session, rewrite).ConfigureAwait(false);
             session.Add("INSERT INTO schema_version (version, name, applied_by) VALUES ($1, $2, $3)", migration.Number, migration.Name, Migrations.Binary);
         }
     }

@@ -12,16 +12,16 @@ internal static class StoreChecks
     /// <param name="version">The number of the last applied migration. The next parameters give its name and the binary that applied it.</param>
     public static void RequireKnownVersion(string database, long version, string? name, string? by)
     {
-        if (version <= Migrations.SwitchedBrokers) return;
+        if (version <= Migrations.Latest) return;
         throw new StoreRefusedException(
             $"Cannot open {database}: it has schema version {version} ('{name}', applied by {by}), but "
-            + $"{Migrations.Binary} supports versions up to {Migrations.SwitchedBrokers}. Use {by} or later.");
+            + $"{Migrations.Binary} supports versions up to {Migrations.Latest}. Use {by} or later.");
     }
 
     /// <param name="nodes">The names of the running nodes of an earlier release.</param>
     public static MigrationBlockedException EarlierNodesRun(string database, IReadOnlyList<string> nodes) => new(
-        $"Nodes of an earlier release ({string.Join(", ", nodes)}) are using {database}. {Migrations.Binary} cannot run together with a release before 0.9. "
-        + $"Upgrade them to 0.9 first, or stop them. This node starts after they have stopped, or {EarlierNodes.SilenceMs / 1_000} s after they were killed.");
+        $"Nodes of an earlier release ({string.Join(", ", nodes)}) are using {database}. {Migrations.Binary} cannot run together with a release before 0.10. "
+        + $"Upgrade them to 0.10 first, or stop them. This node starts after they have stopped, or {EarlierNodes.SilenceMs / 1_000} s after they were killed.");
 
     /// <param name="blocker">The sessions that use a table of the migration.</param>
     public static MigrationBlockedException TablesInUse(string database, string blocker) => new(

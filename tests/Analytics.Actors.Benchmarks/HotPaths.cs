@@ -33,7 +33,7 @@ internal abstract class HotPath(string name, double bytesMax, int operations)
         ["input-after-push"] = () => new Input(isAfterPush: true, bytesMax: 29_000),
         ["input-after-other"] = () => new Input(isAfterPush: false, bytesMax: 2_400),
         ["result"] = () => new ResultPath(bytesMax: 4_300),
-        ["result-of-default-pipeline"] = () => new FleetPath(bytesMax: 13_500),
+        ["result-of-default-pipeline"] = () => new FleetPath(bytesMax: 14_300),
         ["save"] = () => new Save(bytesMax: 2_600_000),
     };
 

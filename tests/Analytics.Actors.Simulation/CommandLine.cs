@@ -13,7 +13,7 @@ internal static class CommandLine
 {
     private const string Workloads =
         "[--telemetry | --forecasts | --warm | --handlers | --liveness | --reliability | --sessions | --transactions | --backlog | --timestamps "
-        + "| --outages | --models | --mirrors | --uploads]";
+        + "| --outages | --models | --mirrors | --uploads | --billing]";
 
     private const string Usage = $"--seeds N [--seed S] [--minutes M] [--nodes K] [--bug NAME] {Workloads} [--all] "
         + "| --torture [--seeds N] [--seed S] "
@@ -208,7 +208,8 @@ internal static class CommandLine
                     "--one-per-invariant" => options with { IsOnePerInvariant = true },
                     "--torture" => options with { Tortures = true },
                     "--telemetry" or "--forecasts" or "--warm" or "--handlers" or "--liveness" or "--reliability" or "--sessions"
-                        or "--transactions" or "--backlog" or "--timestamps" or "--outages" or "--models" or "--mirrors" or "--uploads" =>
+                        or "--transactions" or "--backlog" or "--timestamps" or "--outages" or "--models" or "--mirrors" or "--uploads"
+                        or "--billing" =>
                         options with { Workload = Enum.Parse<WorkloadKind>(name[2..], ignoreCase: true) },
                     "--all" => options with { ShowsAll = true },
                     "--bug" => options with { Bug = Value() is { } bug && PlantedBugs.Find(bug) is not null

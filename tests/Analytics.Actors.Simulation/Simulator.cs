@@ -8,6 +8,7 @@ namespace Analytics.Actors.Simulation;
 internal enum WorkloadKind
 {
     Standard, Telemetry, Warm, Handlers, Forecasts, Liveness, Reliability, Sessions, Transactions, Backlog, Timestamps, Outages, Models, Mirrors, Uploads,
+    Billing,
 }
 
 internal enum Verdict { Right = 0, Crash = 3, WrongData = 4, NoProgress = 5 }
@@ -42,6 +43,7 @@ internal static class Simulator
         WorkloadKind.Models => ModelSimulator.Run(seed, bug, nodes, keepsHistory),
         WorkloadKind.Mirrors => MirrorSimulator.Run(seed, bug, nodes, keepsHistory),
         WorkloadKind.Uploads => UploadSimulator.Run(seed, bug, nodes, keepsHistory),
+        WorkloadKind.Billing => BillingSimulator.Run(seed, bug, nodes, keepsHistory),
         _ => RunStandard(seed, bug, nodes, keepsHistory),
     };
 
@@ -122,6 +124,7 @@ internal static class Simulator
     }
 
     internal static readonly Dictionary<string, int> PartitionCounts = new() { [Workload.FirstOutput] = 2, [Workload.SecondOutput] = 1,
+        [BillingWorkload.OrderedOutput] = 3,
         [Workload.ThirdOutput] = 1, [Workload.EchoOutput] = 1, [Workload.WatchOutput] = 1, [Workload.SpanOutput] = 2, ["MODULE-OUTPUT-TALLY"] = 1,
         ["MODULE-OUTPUT-REVISE"] = 2, ["MODULE-OUTPUT-BOTH"] = 2, ["sim.dead-letters"] = 2 };
 

@@ -132,7 +132,7 @@ else
   skip "GitHub workflows" "actionlint is not installed"
 fi
 if docker compose version >/dev/null 2>&1; then
-  compose=(docker compose -f deploy/containers/compose.yaml)
+  compose=(env TIME_ZONE=UTC docker compose -f deploy/containers/compose.yaml)
   check "compose file" "${compose[@]}" config --quiet
   for overlay in dev test deploy; do check "compose file: $overlay" "${compose[@]}" -f "deploy/containers/compose.$overlay.yaml" config --quiet; done
 else

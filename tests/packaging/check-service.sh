@@ -96,7 +96,8 @@ for _ in $(seq 100); do
   sleep 0.1
 done
 on() { # on COMMAND...: runs the command in the sandbox
-  timeout 180 nsenter -t "$machine" -a -r -w env -i PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root TERM=dumb KAFKA_BOOTSTRAP_SERVERS="${brokers-}" "$@"
+  timeout 180 nsenter -t "$machine" -a -r -w env -i PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root TERM=dumb TIME_ZONE=Europe/Berlin \
+    KAFKA_BOOTSTRAP_SERVERS="${brokers-}" "$@"
 }
 for _ in $(seq 1200); do
   case $(on systemctl is-system-running 2>/dev/null || true) in running | degraded) break ;; esac
@@ -121,12 +122,14 @@ restarts() { on systemctl show --property=NRestarts --value analytics-node; }
 
 # An installed D-Bus that is not running must be started, without a call of the package manager.
 on bash -c 'systemctl stop dbus.socket dbus.service; rm -f /run/dbus/system_bus_socket; ln -s /bin/false /usr/local/bin/apt-get'
+step "installation without a time zone names the missing setting" 1 "Set TIME_ZONE" on env -u TIME_ZONE /srv/build/deploy/scripts/deploy.sh
 step "installation without brokers names the missing setting" 1 "No Kafka brokers are configured" on /srv/build/deploy/scripts/deploy.sh
 on rm /usr/local/bin/apt-get
 on bash -c 'mkfifo /srv/in && systemd-run --quiet --unit=broker bash -c "/srv/build/analytics broker --group analytics <>/srv/in >/srv/broker 2>&1"'
 for _ in $(seq 300); do brokers=$(on sed -n 's/^bootstrap: //p' /srv/broker 2>/dev/null || true); [ -n "$brokers" ] && break; sleep 0.1; done
 
 step "one command installs a healthy service" 0 "healthy: " on /srv/build/deploy/scripts/deploy.sh
+step "the pipeline has the given time zone" 0 Europe/Berlin on grep timeZone /etc/analytics/pipeline.json
 step "the service runs as its own user" 0 analytics on bash -c 'ps -o user= -p "$(systemctl show --property=MainPID --value analytics-node)"'
 step "a worker that runs out of memory does not stop the service" 0 continue on systemctl show --property=OOMPolicy --value analytics-node
 step "the program is on the PATH" 0 "16 of 16 running" on analytics cluster status

@@ -138,6 +138,9 @@ internal sealed class ConfigurationValue
 
     public void Warn(string rule) => problems.Warn(Path, Display, rule);
 
+    /// <summary>Reports a rule that a pipeline file must follow, but that a stored version of an earlier release may violate.</summary>
+    public void RejectUnlessStored(string rule) => problems.Warn(Path, Display, rule, isErrorInFile: true);
+
     /// <summary>Reports that this value violates a rule.</summary>
     public void Reject(string rule) =>
         problems.AddFrom(text?.Origin ?? problems.File, Path, Display, Kind == JsonValueKind.Null ? $"{rule} (omit the key to use the default)" : rule);

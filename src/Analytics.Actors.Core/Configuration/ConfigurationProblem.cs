@@ -14,6 +14,9 @@ internal sealed record ConfigurationProblem(string File, string Path, string Val
     /// <summary>The <see cref="Path"/> of a problem that concerns the whole file. Its <see cref="Rule"/> consists of complete sentences.</summary>
     public const string WholeFile = "(file)";
 
+    /// <summary>True for a problem that is a warning only in a stored version, which must still run.</summary>
+    public bool IsErrorInFile { get; init; }
+
     public override string ToString() => Path == WholeFile ? $"{File}: {Rule}"
         // A position in the text has no value if the text cannot be decoded.
         : Value.Length == 0 && Path.StartsWith("line ", StringComparison.Ordinal) ? $"{File}: {Path}: {Rule}"
@@ -67,7 +70,8 @@ internal sealed class ConfigurationProblems(string file)
 
     public void AddFrom(string origin, string path, string value, string rule) => errors.Add(Problem(origin, path, value, rule));
 
-    public void Warn(string path, string value, string rule) => warnings.Add(Problem(File, path, value, rule));
+    public void Warn(string path, string value, string rule, bool isErrorInFile = false) =>
+        warnings.Add(Problem(File, path, value, rule) with { IsErrorInFile = isErrorInFile });
 
     private ConfigurationProblem Problem(string origin, string path, string value, string rule)
     {

@@ -32,6 +32,9 @@ internal sealed record ModuleCall(CallId Id, ModuleConfiguration Module, ModuleI
     /// <summary>True if the station's previous call succeeded, so that a failure is evidence of an outage.</summary>
     public bool HasWorked { get; init; }
 
+    /// <summary>True if the module has worked, and the station's previous call, if any, has not failed. A failure is then final only after a check.</summary>
+    public bool IsExpectedToWork { get => field || HasWorked; init; }
+
     /// <summary>True if the call has failed before, and that attempt did not count.</summary>
     public bool IsRepeat { get; init; }
 

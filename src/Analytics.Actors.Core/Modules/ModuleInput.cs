@@ -23,7 +23,7 @@ public sealed record DataQuality
     public required IReadOnlyList<string> MissingTopics { get; init; }
 
     /// <summary>
-    /// The output topics of upstream modules that produced no new result for this input. The input holds their previous results instead.
+    /// For an input that an application has requested, the output topics whose module gave no result for the newest data. They hold the previous result.
     /// </summary>
     public IReadOnlyList<string> StaleTopics { get; init; } = [];
 
@@ -46,6 +46,11 @@ public sealed record DataQuality
     /// <c>pad</c>. The key is the topic. The topic's <c>fill</c> defines the values that the input has for these periods.
     /// </summary>
     public IReadOnlyList<KeyValuePair<string, int>> FilledPeriods { get; init; } = [];
+
+    /// <summary>
+    /// The indexes of the periods whose values come from the topic's <c>fill</c> and not from a measurement, for each grid that has any. The key is the topic.
+    /// </summary>
+    public IReadOnlyList<KeyValuePair<string, IReadOnlyList<Range>>> FilledRanges { get; init; } = [];
 
     /// <summary>The names of the fields that a later topic overwrote with a different value when the fragments were merged.</summary>
     public required IReadOnlyList<string> Overwritten { get; init; }
@@ -163,6 +168,9 @@ public sealed class ModuleInput
         return false;
     }
 
+    /// <summary>Returns the offset from UTC of the newest local time in a grid's field. It is zero if the field belongs to no grid.</summary>
+    public TimeSpan GetUtcOffset(string name) => TimeSpan.FromMilliseconds(OwnerOf(name)?.Form.UtcOffsetMs ?? 0);
+
     /// <summary>Returns the whole input, including its metadata fields, as one UTF-8 JSON object. The caller owns the array.</summary>
     public byte[] ToJson()
     {
@@ -227,6 +235,16 @@ public sealed class ModuleInput
         json.Add("},\"filled_periods\":{"u8);
         for (var index = 0; index < filled.Count; index++)
             json.Separate(index).AddString(filled[index].Key).Add(":"u8).AddNumber(filled[index].Value);
+        if (Quality.FilledRanges.Count > 0) json.Add("},\"filled_ranges\":{"u8);
+        for (var index = 0; index < Quality.FilledRanges.Count; index++)
+        {
+            var (topic, ranges) = Quality.FilledRanges[index];
+            json.Separate(index).AddString(topic).Add(":["u8);
+            for (var at = 0; at < ranges.Count; at++)
+                json.Separate(at).Add("["u8).AddNumber(ranges[at].Start.Value).Add(","u8).AddNumber(ranges[at].End.Value).Add("]"u8);
+            json.Add("]"u8);
+        }
+
         json.Add("},\"overwritten\":"u8).AddStrings(Quality.Overwritten).Add("}"u8);
     }
 }

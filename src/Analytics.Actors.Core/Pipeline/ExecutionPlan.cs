@@ -5,7 +5,14 @@ namespace Analytics.Actors.Core.Pipeline;
 /// it.</param>
 /// <param name="WaitsFor">The indexes of the earlier steps whose outputs the module waits for.</param>
 /// <param name="Batch">The module's batch configuration. Its deadline is extended by the longest deadline of the steps that it waits for.</param>
-internal sealed record PlanStep(ModuleConfiguration Module, bool IsDirect, int[] WaitsFor, BatchConfiguration Batch);
+internal sealed record PlanStep(ModuleConfiguration Module, bool IsDirect, int[] WaitsFor, BatchConfiguration Batch)
+{
+    /// <summary>
+    /// The dependencies that the plan does not call, and whose results come from a topic that the module reads too. The module needs the outcome of
+    /// their latest call, because an earlier result would not fit that topic's data.
+    /// </summary>
+    public ModuleConfiguration[] Coupled { get; init; } = [];
+}
 
 /// <summary>
 /// The modules that one event triggers, directly or through the outputs of other modules, in dependency order. A station calls each of these modules
@@ -38,6 +45,7 @@ internal sealed class ExecutionPlans
     private readonly Dictionary<string, ExecutionPlan> byTopic = new(StringComparer.Ordinal);
     private readonly Dictionary<string, ExecutionPlan> bySource = new(StringComparer.Ordinal);
     private readonly Dictionary<string, ExecutionPlan> byModule;
+    private readonly Dictionary<string, ModuleConfiguration[]> coupledTo;
 
     public ExecutionPlans(PipelineConfiguration pipeline)
     {
@@ -55,11 +63,19 @@ internal sealed class ExecutionPlans
                 if (--missing[reader.Name] == 0) inOrder.Add(reader);
         }
 
+        coupledTo = FindCoupled();
         foreach (var topic in pipeline.Topics.Values)
             byTopic[topic.Name] = topic.Triggers ? Of(enabled.Where(module => module.IsTriggeredBy(topic.Name))) : ExecutionPlan.None;
         foreach (var (name, source) in pipeline.Sources) bySource[name] = Of(source.Readers.Select(reader => reader.Name));
         byModule = enabled.ToDictionary(module => module.Name, module => Of([module]), StringComparer.Ordinal);
+        var ofRecords = byTopic.Where(topic => !pipeline.IsLocalOutput(topic.Key)).Select(topic => topic.Value);
+        var ofTimers = enabled.Where(module => module is not { IntervalMs: null, Span: null }).Select(module => byModule[module.Name]);
+        Coupled = ofRecords.Concat(ofTimers).SelectMany(plan => plan.Steps).SelectMany(step => step.Coupled)
+            .Select(module => module.Name).ToHashSet(StringComparer.Ordinal);
     }
+
+    /// <summary>The names of the modules that can be in <see cref="PlanStep.Coupled"/>.</summary>
+    public IReadOnlySet<string> Coupled { get; }
 
     /// <summary>Returns the execution plan that starts with a call of the module. It is empty for a disabled or unknown module.</summary>
     public ExecutionPlan OfModule(string module) => byModule.GetValueOrDefault(module, ExecutionPlan.None);
@@ -90,16 +106,39 @@ internal sealed class ExecutionPlans
             var waitsFor = before.ConvertAll(topic => places[pipeline.Topics[topic].OutputOf!]);
             var earlierMs = waitsFor.Select(place => steps[place].Batch.DeadlineMs).DefaultIfEmpty(0).Max();
             places.Add(module.Name, steps.Count);
-            steps.Add(new PlanStep(module, concerned.Contains(module.Name), [.. waitsFor],
-                earlierMs == 0 ? module.Batch : module.Batch with { DeadlineMs = module.Batch.DeadlineMs + earlierMs }));
+            var batch = earlierMs == 0 ? module.Batch : module.Batch with { DeadlineMs = module.Batch.DeadlineMs + earlierMs };
+            steps.Add(new PlanStep(module, concerned.Contains(module.Name), [.. waitsFor], batch)
+            {
+                Coupled = Array.FindAll(coupledTo[module.Name], dependency => !places.ContainsKey(dependency.Name)),
+            });
         }
 
         return new ExecutionPlan([.. steps]);
     }
+
+    /// <summary>Returns true if the results of a dependency come from a topic that the module reads too.</summary>
+    public bool IsCoupled(ModuleConfiguration module, string dependency) => Array.Exists(coupledTo[module.Name], coupled => coupled.Name == dependency);
 
     /// <summary>Returns the modules that read an output topic whose results are applied locally in the producing station.</summary>
     public ReadOnlySpan<ModuleConfiguration> ReadersOf(string output) => readers.GetValueOrDefault(output);
 
     internal bool BelongTo(PipelineConfiguration other) =>
         ReferenceEquals(pipeline.Modules, other.Modules) && ReferenceEquals(pipeline.Topics, other.Topics);
+
+    private Dictionary<string, ModuleConfiguration[]> FindCoupled()
+    {
+        // The topics whose records cause a call of each module, also through its dependencies.
+        var causes = new Dictionary<string, HashSet<string>>(StringComparer.Ordinal);
+        var coupled = new Dictionary<string, ModuleConfiguration[]>(StringComparer.Ordinal);
+        foreach (var module in inOrder)
+        {
+            var awaited = module.Topics.Where(topic => pipeline.IsLocalOutput(topic) && !module.IsNotAwaited(topic))
+                .Select(topic => pipeline.Modules[pipeline.Topics[topic].OutputOf!]).ToList();
+            var inherited = awaited.Where(dependency => pipeline.Triggers(dependency.OutputTopic, module)).SelectMany(dependency => causes[dependency.Name]);
+            causes[module.Name] = [.. module.Topics.Where(topic => pipeline.Triggers(topic, module)), .. inherited];
+            coupled[module.Name] = [.. awaited.Where(dependency => causes[dependency.Name].Overlaps(module.Topics))];
+        }
+
+        return coupled;
+    }
 }

@@ -39,7 +39,7 @@ internal sealed record InputSchema(IReadOnlyList<InputField> Fields, bool IsOpen
         var hasSeveralEntries = isSpan || (topic.Window > 1 && topic.Mode != UpdateMode.Merge);
         var isWindow = topic.Shape == ShapeKind.Fields && hasSeveralEntries;
         var listDepth = isWindow || topic.Shape == ShapeKind.Columns ? 1 : 0;
-        var fields = Selected(topic.Fields, listDepth).Select(field => field with { IsWindow = isWindow && !topic.Pad && !isSpan });
+        var fields = Selected(topic.Fields, listDepth);
         // The padding 0 fits only a list of numbers.
         if (isWindow && topic is { Pad: true, Fill: FillStrategy.Zero })
             fields = fields.Select(field => field is { Type: FieldType.Number, ListDepth: 1 } ? field : new InputField(field.Name, ListDepth: 1));
@@ -82,9 +82,6 @@ internal sealed record InputField(string Name, FieldType Type = FieldType.Any, i
 {
     /// <summary>The fields of an object, or null if they are not declared.</summary>
     public InputSchema? Content { get; init; }
-
-    /// <summary>True if the outer list has the entries of a window, and a single entry comes without that list.</summary>
-    public bool IsWindow { get; init; }
 
     /// <summary>True if a later topic with undeclared fields, such as a dependency, may supply another type under this name.</summary>
     public bool CanBeOverwritten { get; init; }

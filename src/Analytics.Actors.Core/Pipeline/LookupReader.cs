@@ -11,7 +11,7 @@ internal static class LookupReader
 
     /// <summary>Returns the configuration of each lookup's device window, by the name of the lookup.</summary>
     public static OrderedDictionary<string, TopicConfiguration> ReadAll(
-        ConfigurationObject section, LocalClock timeZone, IdCase idCase, IDeviceProtocol protocol)
+        ConfigurationObject section, LocalClock? timeZone, IdCase idCase, IDeviceProtocol protocol)
     {
         var lookups = new OrderedDictionary<string, TopicConfiguration>(StringComparer.Ordinal);
         foreach (var name in section.Keys)
@@ -49,9 +49,10 @@ internal static class LookupReader
     public static TopicConfiguration SeparateDevices(TopicConfiguration topic, string by, ConfigurationValue station)
     {
         if (topic.Grid is not { } grid) return topic;
-        if (grid.RowSeries.Any(series => grid.Keys is null || series.Sampling?.Kind != SeriesKind.Delta))
+        var mayShareStation = topic.Lookup?.Entries is not { } entries || entries.Values.Distinct().Count() < entries.Count;
+        if (mayShareStation && grid.RowSeries.Any(series => grid.Keys is null || series.Sampling?.Kind != SeriesKind.Delta))
         {
-            station.Warn("the devices of a station overwrite each other in \"rowSeries\". If a station can have several devices, "
+            station.RejectUnlessStored("the devices of a station would overwrite each other in \"rowSeries\". To keep them apart, "
                 + (grid.Keys is null ? $"declare \"keys\": \"{by}\" and " : "") + "move these series to \"series\"");
         }
 
@@ -59,7 +60,7 @@ internal static class LookupReader
         return topic with { Grid = grid with { KeyParts = [by, .. grid.KeyParts] } };
     }
 
-    private static TopicConfiguration Read(string name, ConfigurationObject section, LocalClock timeZone, IdCase idCase, IDeviceProtocol protocol)
+    private static TopicConfiguration Read(string name, ConfigurationObject section, LocalClock? timeZone, IdCase idCase, IDeviceProtocol protocol)
     {
         var file = section.Find("file");
         var isTable = file is not null || section.Has("entries");

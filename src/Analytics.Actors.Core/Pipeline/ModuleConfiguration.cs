@@ -166,9 +166,9 @@ internal sealed record SpanConfiguration
     /// <summary>The allowed lateness: how long a window waits for entries after its end.</summary>
     public long LatenessMs { get; init; }
 
-    /// <summary>
-    /// How long after a window closes a late entry triggers a correcting call with all entries of the window. If null, a late entry becomes
-    /// a dead letter immediately.
-    /// </summary>
-    public long? CorrectionMs { get; init; }
+    /// <summary>How long after a window closes a late entry triggers a correcting call with all entries of the window.</summary>
+    public long CorrectionMs { get; init; } = 24 * 3_600_000;
+
+    /// <summary>See <see cref="PipelineConfiguration.PrecedesUpgrade"/>.</summary>
+    public bool HasOneRow { get; init; }
 }

@@ -312,24 +312,29 @@ internal static class ModuleReader
     {
         var length = trigger.Find("window")?.Duration();
         var lateness = trigger.Find("lateness")?.Duration(zeroAllowed: true) ?? 0;
-        long? corrected = null;
-        if (trigger.Find("late") is { Kind: JsonValueKind.Object } late)
-        {
-            var section = late.Section()!;
-            corrected = section.Find("correct")?.Duration();
-            if (!section.Has("correct"))
-                section.ReportMissing("correct", "must be the duration for which a late entry triggers another call, such as \"10min\"");
-            section.Close();
-        }
-        else
-        {
-            trigger.Find("late")?.Choice(("dead-letter", true));
-        }
+        var correctionMs = ReadCorrection(trigger.Find("late"));
 
         foreach (var key in (string[])["lateness", "late"])
             trigger.Forbid(key, !trigger.Has("window"), "applies only to a trigger with \"window\"");
-        return length is { } lengthMs
-            ? new SpanConfiguration { LengthMs = lengthMs, LatenessMs = lateness, CorrectionMs = corrected } : null;
+        if (length is not { } lengthMs) return null;
+        var span = new SpanConfiguration { LengthMs = lengthMs, LatenessMs = lateness };
+        return span with { CorrectionMs = correctionMs ?? span.CorrectionMs };
+    }
+
+    private static long? ReadCorrection(ConfigurationValue? late)
+    {
+        if (late is null) return null;
+        if (late.Kind != JsonValueKind.Object)
+        {
+            late.Reject("must be { \"correct\": DURATION }. Without this key, a late entry causes a revision for 24 hours");
+            return null;
+        }
+
+        var section = late.Section()!;
+        var correctionMs = section.Find("correct")?.Duration();
+        if (!section.Has("correct")) section.ReportMissing("correct", "must be the duration for which a late entry triggers another call, such as \"10min\"");
+        section.Close();
+        return correctionMs;
     }
 
     private static BatchConfiguration ReadBatch(ConfigurationObject section, SpanConfiguration? span)

@@ -18,10 +18,16 @@ internal sealed record PipelineConfiguration
     /// <summary>Where the code of the modules comes from. Only a pipeline from the store has deployed code.</summary>
     public Deployment Deployment { get; init; } = Deployment.None;
 
+    /// <summary>
+    /// True for a stored version that nodes of release 0.10 have run or may run. Such nodes place each batch by the hash of its id, and keep all
+    /// event-time windows of a topic in one row.
+    /// </summary>
+    public bool PrecedesUpgrade { get; private init; }
+
     /// <summary>Values in the file that are valid but probably unintended.</summary>
     public IReadOnlyList<ConfigurationProblem> Warnings { get; init; } = [];
 
-    /// <summary>The time zone for timestamps without a zone, and for aligning periods and event-time windows.</summary>
+    /// <summary>The time zone for timestamps without a zone, and for aligning periods and event-time windows. UTC if none is needed.</summary>
     public required LocalClock TimeZone { get; init; }
 
     /// <summary>The topic and field that provide each station's time zone. If null, all stations use the topic's time zone.</summary>
@@ -41,6 +47,13 @@ internal sealed record PipelineConfiguration
     /// name, <c>topic@module</c>.
     /// </summary>
     public IReadOnlyDictionary<string, TopicConfiguration> Spans { get; init; } = new Dictionary<string, TopicConfiguration>();
+
+    /// <summary>Returns this pipeline with <see cref="PrecedesUpgrade"/>.</summary>
+    public PipelineConfiguration BeforeUpgrade() => this with
+    {
+        PrecedesUpgrade = true,
+        Spans = Spans.ToDictionary(span => span.Key, span => span.Value with { Span = span.Value.Span! with { HasOneRow = true } }, StringComparer.Ordinal),
+    };
 
     /// <summary>Returns the configuration of the window with this name, or null if the pipeline has no such window.</summary>
     public TopicConfiguration? FindWindow(string name) =>
@@ -455,6 +468,9 @@ internal sealed record TopicConfiguration
     /// <summary>The time zone for the topic's timestamps without a zone. If null, the pipeline's time zone applies.</summary>
     public LocalClock? TimeZone { get; init; }
 
+    /// <summary>True if neither the topic nor the pipeline names a time zone. An event time without an offset is then invalid.</summary>
+    public bool LacksTimeZone { get; init; }
+
     /// <summary>
     /// How far an event time may be ahead of the clock before it is treated as wrong, in milliseconds. If null, the node's limit applies.
     /// </summary>
@@ -502,8 +518,8 @@ internal sealed record TopicConfiguration
     public bool Triggers { get; init; } = true;
     public StartPosition Start { get; init; } = new(StartKind.Latest);
 
-    /// <summary>How much history before <see cref="Start"/> fills the windows without calling modules. 0 means none.</summary>
-    public long WarmMs { get; init; }
+    /// <summary>How much history before <see cref="Start"/> fills the windows without calling modules. Null if the windows decide.</summary>
+    public long? WarmMs { get; init; }
 
     /// <summary>True if <c>0</c> is a valid station id in this topic. Otherwise, it counts as a placeholder.</summary>
     public bool AllowsZeroId { get; init; }

@@ -17,9 +17,6 @@ internal sealed record PipelineReadResult(PipelineConfiguration? Configuration, 
 /// </summary>
 internal static class PipelineReader
 {
-    /// <summary>The time zone of a pipeline that does not configure one.</summary>
-    internal static readonly LocalClock DefaultTimeZone = LocalClock.Of(TimeSpan.FromHours(8));
-
     /// <summary>Reads a pipeline from its file's content.</summary>
     /// <param name="utf8">The file's content as JSON. Comments and trailing commas are allowed.</param>
     /// <param name="file">The file's name, for messages.</param>
@@ -43,7 +40,8 @@ internal static class PipelineReader
 
     internal static PipelineConfiguration Read(ConfigurationObject root, IDeviceProtocol protocol, ConfigurationProblems problems)
     {
-        var timeZone = ReadTimeZone(root) ?? DefaultTimeZone;
+        var declaredZone = ReadTimeZone(root);
+        var timeZone = declaredZone ?? LocalClock.Utc;
         var codeTables = ReadCodeTables(root);
         foreach (var key in (string[])["topics", "modules"])
         {
@@ -55,10 +53,10 @@ internal static class PipelineReader
         var outputs = PipelineRules.OutputTopics(modules);
         var idCase = root.Find("stationIdCase")?.Choice(("sensitive", IdCase.Sensitive), ("upper", IdCase.Upper), ("lower", IdCase.Lower))
             ?? IdCase.Sensitive;
-        var lookups = LookupReader.ReadAll(root.Section("lookups"), timeZone, idCase, protocol);
-        var shared = SharedSources.Read(root.Section(SharedSources.Name), lookups, timeZone, protocol, problems);
+        var lookups = LookupReader.ReadAll(root.Section("lookups"), declaredZone, idCase, protocol);
+        var shared = SharedSources.Read(root.Section(SharedSources.Name), lookups, declaredZone, protocol, problems);
         var declarations = Declarations(root, shared, protocol);
-        var topics = ReadTopics(declarations, outputs, lookups, timeZone, protocol);
+        var topics = ReadTopics(declarations, outputs, lookups, declaredZone, protocol);
         var stationTimeZone = ReadStationTimeZone(root, topics);
         // A station 0 that one topic admits can appear in the results of every module.
         var hasZeroId = topics.Values.Any(topic => topic.AllowsZeroId);
@@ -67,6 +65,7 @@ internal static class PipelineReader
             topics[name] = topic with
             {
                 IdCase = idCase, TimeZoneField = stationTimeZone?.Topic == name ? stationTimeZone.Member : null,
+                LacksTimeZone = (topic.TimeZone ?? declaredZone) is null,
                 AllowsZeroId = topic.AllowsZeroId || (hasZeroId && topic.OutputOf is not null),
             };
             if (topic is { AllowsZeroId: true, Lookup.Name: { } lookup }) lookups[lookup] = lookups[lookup] with { AllowsZeroId = true };
@@ -77,6 +76,8 @@ internal static class PipelineReader
         root.Close();
         if (topics.Count == 0 && problems.Errors.Count == 0) root.ReportMissing("topics", "must declare at least one topic");
         var resolved = PipelineRules.Resolve(modules, outputs, topics, problems);
+        if (!root.Has("timeZone") && problems.Errors.Count == 0 && TimeZoneNeeds.Find(topics, resolved.Values) is { } need)
+            root.ReportMissing("timeZone", $"is required, because {need}. {TimeZoneNeeds.Remedy}");
         return new PipelineConfiguration
         {
             Protocol = protocol,
@@ -119,7 +120,7 @@ internal static class PipelineReader
 
     private static OrderedDictionary<string, TopicConfiguration> ReadTopics(
         OrderedDictionary<string, ConfigurationObject> declarations, IReadOnlyDictionary<string, string> outputs,
-        IReadOnlyDictionary<string, TopicConfiguration> lookups, LocalClock timeZone, IDeviceProtocol protocol)
+        IReadOnlyDictionary<string, TopicConfiguration> lookups, LocalClock? timeZone, IDeviceProtocol protocol)
     {
         var topics = new OrderedDictionary<string, TopicConfiguration>(StringComparer.Ordinal);
         foreach (var (name, section) in declarations)

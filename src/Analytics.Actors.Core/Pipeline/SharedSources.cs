@@ -11,7 +11,7 @@ internal static class SharedSources
 
     /// <summary>Validates the entries, so that a problem is reported once and at its place. Returns the valid entries.</summary>
     public static Dictionary<string, JsonElement> Read(
-        ConfigurationObject section, IReadOnlyDictionary<string, TopicConfiguration> lookups, LocalClock timeZone,
+        ConfigurationObject section, IReadOnlyDictionary<string, TopicConfiguration> lookups, LocalClock? timeZone,
         IDeviceProtocol protocol, ConfigurationProblems problems)
     {
         var sources = new Dictionary<string, JsonElement>(StringComparer.Ordinal);

@@ -36,7 +36,7 @@ internal static class TopicReader
 
     public static TopicConfiguration Read(
         string name, ConfigurationObject section, string? outputOf, IReadOnlyDictionary<string, TopicConfiguration> lookups,
-        LocalClock pipelineTimeZone, IDeviceProtocol protocol)
+        LocalClock? pipelineTimeZone, IDeviceProtocol protocol)
     {
         var view = protocol.ReadView(section);
         var entries = protocol.ReadFormat(section);
@@ -151,7 +151,7 @@ internal static class TopicReader
 
     /// <summary>Validates an entry of the section <c>sources</c>.</summary>
     public static void ValidateShared(
-        ConfigurationObject section, IReadOnlyDictionary<string, TopicConfiguration> lookups, LocalClock pipelineTimeZone, IDeviceProtocol protocol)
+        ConfigurationObject section, IReadOnlyDictionary<string, TopicConfiguration> lookups, LocalClock? pipelineTimeZone, IDeviceProtocol protocol)
     {
         protocol.ReadFormat(section);
         ReadKeyed(section, TopicScope.Station, null);
@@ -168,14 +168,14 @@ internal static class TopicReader
     }
 
     /// <summary>Reads the keys that select and decode the records of a declaration or a lookup.</summary>
-    public static TopicConfiguration ReadSource(ConfigurationObject section, TopicConfiguration defaults, LocalClock timeZone)
+    public static TopicConfiguration ReadSource(ConfigurationObject section, TopicConfiguration defaults, LocalClock? timeZone)
     {
         var source = section.Find("source")?.Text("the name of a Kafka topic");
         section.Forbid("source", source is not null && !IsTopicName(source), $"must be {TopicNameForm}");
         return ReadDecoding(section, defaults with { Source = source }, timeZone);
     }
 
-    private static TopicConfiguration ReadDecoding(ConfigurationObject section, TopicConfiguration defaults, LocalClock timeZone)
+    private static TopicConfiguration ReadDecoding(ConfigurationObject section, TopicConfiguration defaults, LocalClock? timeZone)
     {
         var start = ReadStart(section, defaults.Start.Kind, timeZone);
         if (start.Kind == StartKind.Earliest && section.Find("warm") is { } warm)
@@ -188,7 +188,7 @@ internal static class TopicReader
                 ("both", RegistryUse.Both), ("value", RegistryUse.Value), ("key", RegistryUse.Key), ("none", RegistryUse.None))
                 ?? defaults.Registry,
             Start = start,
-            WarmMs = section.Find("warm")?.Duration() ?? 0,
+            WarmMs = section.Find("warm")?.Duration(zeroAllowed: true),
             AllowsZeroId = section.Find("allowZeroId")?.Flag() ?? false,
             OutOfRange = ReadOutOfRange(section, timeZone),
             Order = section.Find("order")?.Choice(
@@ -331,7 +331,7 @@ internal static class TopicReader
         return field;
     }
 
-    private static StartPosition ReadStart(ConfigurationObject section, StartKind usual, LocalClock timeZone)
+    private static StartPosition ReadStart(ConfigurationObject section, StartKind usual, LocalClock? timeZone)
     {
         var start = ReadPosition(section, "start", usual, StartKind.Stop, timeZone,
             "must be \"latest\", \"earliest\", \"timestamp:TIME\" (TIME such as 2025-11-04T00:00:00+08:00) or \"group:NAME\"");
@@ -342,18 +342,21 @@ internal static class TopicReader
         return start;
     }
 
-    private static StartPosition ReadOutOfRange(ConfigurationObject section, LocalClock timeZone) =>
+    private static StartPosition ReadOutOfRange(ConfigurationObject section, LocalClock? timeZone) =>
         ReadPosition(section, "outOfRange", StartKind.Stop, StartKind.Group, timeZone,
             "must be \"stop\", \"earliest\", \"latest\" or \"timestamp:TIME\" (TIME such as 2025-11-04T00:00:00+08:00)");
 
     /// <param name="refused">The one kind of position that this key does not accept.</param>
     private static StartPosition ReadPosition(
-        ConfigurationObject section, string key, StartKind usual, StartKind refused, LocalClock timeZone, string rule)
+        ConfigurationObject section, string key, StartKind usual, StartKind refused, LocalClock? timeZone, string rule)
     {
         if (section.Find(key) is not { } value) return new StartPosition(usual);
         value.TryString(out var text);
-        if (PositionText.ReadConfigured(text, timeZone) is { } place && place.Kind != refused) return place;
-        value.Reject(rule);
+        var place = PositionText.ReadConfigured(text, timeZone ?? LocalClock.Utc);
+        var needsZone = timeZone is null && place != PositionText.ReadConfigured(text, LocalClock.Of(TimeSpan.FromHours(1)));
+        if (needsZone) value.Reject("must end in an offset such as Z or +01:00, because the pipeline has no \"timeZone\"");
+        else if (place is null || place.Kind == refused) value.Reject(rule);
+        else return place;
         return new StartPosition(usual);
     }
 }

@@ -6,7 +6,8 @@ namespace Analytics.Actors.Core.Windows;
 /// <param name="GridPeriodMs">Above 0 for a grid, whose first field has the times of its periods.</param>
 /// <param name="HasKeys">True if the second field has the keys of the grid. They are no series, even if they are numbers.</param>
 /// <param name="IsView">True if the device protocol may have a class for the fragment.</param>
-internal readonly record struct FragmentForm(long GridPeriodMs = 0, bool HasKeys = false, bool IsView = false)
+/// <param name="UtcOffsetMs">For a grid, the offset of its newest period's local time from UTC.</param>
+internal readonly record struct FragmentForm(long GridPeriodMs = 0, bool HasKeys = false, bool IsView = false, long UtcOffsetMs = 0)
 {
     public static FragmentForm Of(TopicConfiguration? topic) => topic switch
     {

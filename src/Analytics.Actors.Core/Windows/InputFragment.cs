@@ -37,6 +37,9 @@ public abstract class InputFragment
     /// <summary>The number of periods without a measured value, or null if the fragment is neither a grid nor a padded list.</summary>
     internal virtual int? FilledPeriods => null;
 
+    /// <summary>The periods of a grid whose values come from its <c>fill</c>, in ascending order. The same fragment returns the same list.</summary>
+    internal virtual IReadOnlyList<Range> FilledRanges => [];
+
     internal virtual FragmentForm Form => default;
 
     /// <summary>An estimate of the size as JSON, which is how a checkpoint stores the input of a pending call. It must be cheap to compute.</summary>

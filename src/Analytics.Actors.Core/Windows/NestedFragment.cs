@@ -13,6 +13,8 @@ internal sealed class NestedFragment(string member, InputFragment inner) : Input
 
     internal override int? FilledPeriods => inner.FilledPeriods;
 
+    internal override IReadOnlyList<Range> FilledRanges => inner.FilledRanges;
+
     public override ReadOnlyMemory<byte> GetJson(string name) => name == member ? inner.Saved.Memory : default;
 
     public override bool TryGetSeries(string name, out NumericSeries series)

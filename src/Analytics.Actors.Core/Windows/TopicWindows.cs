@@ -78,7 +78,7 @@ internal static class TopicWindows
                 sampled.Restore(saved.Sampled, extraRow);
                 break;
             case (SpanWindow spans, WindowState.KindOneofCase.Spans):
-                spans.Restore(saved.Spans);
+                spans.Restore(saved.Spans, extraRow);
                 break;
             case (IViewWindow view, _):
                 view.Restore(saved);
@@ -89,7 +89,12 @@ internal static class TopicWindows
     }
 
     /// <summary>Returns the number of rows that a window of the topic stores.</summary>
-    public static int RowCountOf(TopicConfiguration topic) => topic.Grid is { IsSampled: true } ? 1 + SampleWindow.ExtraRowCount : 1;
+    public static int RowCountOf(TopicConfiguration topic) => topic switch
+    {
+        { Span: not null } => SpanRows.Count,
+        { Grid.IsSampled: true } => 1 + SampleWindow.ExtraRowCount,
+        _ => 1,
+    };
 
     private static WindowContext StandaloneContext(TopicConfiguration topic, LocalClock timeZone) =>
         new WindowContexts(timeZone, long.MaxValue).Of(topic);

@@ -52,6 +52,10 @@ internal sealed class WindowContext(
     /// <summary>The modules that a record of the topic triggers, directly or through the outputs of other modules.</summary>
     public ExecutionPlan ExecutionPlan { get; init; } = ExecutionPlan.None;
 
+    /// <summary>True if each item of the topic is an event that a module must see. Such an item is rejected if the window cannot show it.</summary>
+    public bool NeedsEveryItem => Topic is { Mode: UpdateMode.Append, Shape: ShapeKind.Fields or ShapeKind.Flat, Scope: TopicScope.Station, View: null }
+        && Topic is { OutputOf: null, IsSpanContent: false } && Spans.Length == 0 && !ExecutionPlan.IsEmpty;
+
     /// <summary>The writer that serializes window state.</summary>
     public StateWriter Writer { get; } = writer;
 

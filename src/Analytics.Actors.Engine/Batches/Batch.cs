@@ -54,6 +54,9 @@ internal sealed class Batch(PendingBatch opening, string module)
     private BatchMembers members;
     private BatchRows rows;
 
+    // A nullable would take twice the space.
+    private long pipelineVersion = -1;
+
     // Trace contexts of the outcomes since the last upload. They are not persisted, because the outstanding outcomes carry them again.
     private TraceParents traces;
 
@@ -141,7 +144,11 @@ internal sealed class Batch(PendingBatch opening, string module)
     /// <summary>
     /// The highest pipeline version in which a call ran whose result or error the next upload reports; null if none is known.
     /// </summary>
-    public long? PipelineVersion { get; private set; }
+    public long? PipelineVersion
+    {
+        get => pipelineVersion < 0 ? null : pipelineVersion;
+        private set => pipelineVersion = value ?? -1;
+    }
 
     /// <summary>When the buffered late outcomes are uploaded, in ms; 0 if there are none.</summary>
     public long RevisionDueMs { get; private set; }
@@ -165,11 +172,15 @@ internal sealed class Batch(PendingBatch opening, string module)
     public long? DueMs => Phase switch
     {
         BatchPhase.Held => DeadlineMs,
+        BatchPhase.Open when Predecessors > 0 => null,
         BatchPhase.Open => Wait?.DueMs ?? BatchEndRule.OverdueMsOf(this),
         BatchPhase.Finished when RevisionDueMs > 0 => RevisionDueMs,
         BatchPhase.Finished when members.Unsettled == 0 => RetainedUntilMs,
         _ => null,
     };
+
+    /// <summary>The number of earlier batches whose uploads this batch waits for. See <see cref="BatchOrder"/>.</summary>
+    internal int Predecessors { get; set; }
 
     /// <summary>The time for which the batch's timer is scheduled; null if it is not scheduled.</summary>
     internal long? ScheduledMs { get; set; }
@@ -194,6 +205,9 @@ internal sealed class Batch(PendingBatch opening, string module)
         var hasUnannounced = members.Count > members.Expected.Count;
         if (hasUnannounced) members.Keep(static _ => true);
     }
+
+    /// <summary>Records that this shard owns all batches of the source partition.</summary>
+    public void MarkOrdered() => opening = opening with { IsOrdered = true };
 
     /// <summary>Opens the batch without a manifest. The stations that have reported are the only expected ones.</summary>
     public void OpenWithoutManifest(BatchConfiguration configuration, long nowMs) =>

@@ -35,6 +35,8 @@ internal sealed class BatchRegister(
     private readonly Dictionary<BatchKey, Batch> batches = [];
     private readonly Dictionary<BatchKey, Batch> finished = [];
     private readonly BatchTimers timers = new();
+    private readonly BatchOrder order = new();
+    private readonly Queue<Batch> released = [];
     private readonly BatchStateWriter writer = new();
 
     // The finished batches, oldest first, and the number of stations that they retain.
@@ -94,6 +96,7 @@ internal sealed class BatchRegister(
             batches.Add(batch.Key, batch);
             if (batch.IsHeld) held.Add(batch);
             else if (batch.IsWindow) ClockOf(batch).Open.Add(batch);
+            else order.Add(batch);
         }
 
         Schedule(batch);
@@ -126,6 +129,8 @@ internal sealed class BatchRegister(
             }
 
             batch.Open(manifest.Stations, settings.BatchOf(module, manifest.Topic), nowMs);
+            if (manifest.Ordered) batch.MarkOrdered();
+            order.Add(batch);
             Opened(batch);
             if (IsComplete(batch, module)) End(batch, module, null, nowMs);
         }
@@ -357,7 +362,9 @@ internal sealed class BatchRegister(
         foreach (var clock in moved)
         {
             var module = settings.Pipeline.Modules[clock.Module];
-            foreach (var batch in clock.Open.Where(batch => IsComplete(batch, module)).ToList()) End(batch, module, null, nowMs);
+            // The end of one window can end those that have waited for it.
+            foreach (var batch in clock.Open.Where(batch => IsComplete(batch, module)).ToList())
+                if (batch.IsOpen) End(batch, module, null, nowMs);
         }
     }
 
@@ -394,9 +401,45 @@ internal sealed class BatchRegister(
     private bool IsClosed(Batch batch, ModuleConfiguration module) =>
         batch.WindowStartMs + module.Batch.LengthMs + module.Batch.LatenessMs <= ClockOf(batch).HighestMs;
 
+    /// <summary>Ends a batch, unless it must wait for earlier batches. It is then judged again when those have ended.</summary>
     /// <param name="cause">Null if the batch is complete.</param>
     /// <param name="station">A station that the cause concerns.</param>
     public void End(Batch batch, ModuleConfiguration? module, SplitCause? cause, long nowMs, string station = "")
+    {
+        EndInOrder(batch, module, cause, nowMs, station);
+        while (released.TryDequeue(out var next))
+        {
+            if (module is not null && IsComplete(next, module)) EndInOrder(next, module, null, nowMs, "");
+            else Schedule(next);
+        }
+    }
+
+    private void EndInOrder(Batch batch, ModuleConfiguration? module, SplitCause? cause, long nowMs, string station)
+    {
+        if (batch.Predecessors == 0) AwaitEarlier(batch);
+        if (batch.Predecessors > 0)
+        {
+            Schedule(batch);
+            return;
+        }
+
+        order.Remove(batch, released);
+        Finish(batch, module, cause, nowMs, station);
+    }
+
+    private void AwaitEarlier(Batch batch)
+    {
+        if (!batch.IsWindow)
+        {
+            order.AwaitEarlier(batch);
+            return;
+        }
+
+        var earlier = ClockOf(batch).Open.Where(open => open.WindowStartMs < batch.WindowStartMs && open.ResultBytes > 0);
+        if (earlier.MaxBy(open => open.WindowStartMs) is { } previous) order.Await(batch, previous);
+    }
+
+    private void Finish(Batch batch, ModuleConfiguration? module, SplitCause? cause, long nowMs, string station)
     {
         var results = module is null ? 0 : batch.Finish(module, outputs, handlers, nowMs);
         var isWhole = batch.HasAllOutcomes && batch.Revision <= 1;

@@ -18,6 +18,7 @@ internal static class BatchStateMessage
             Partition = pending.Source.Partition,
             Offset = pending.Offset,
             Home = pending.IsHome,
+            Ordered = pending.IsOrdered,
             TraceParent = pending.TraceParent ?? "",
             Reprocessed = pending.IsReprocessed,
             RecordMs = Math.Max(0, pending.RecordMs),
@@ -30,6 +31,7 @@ internal static class BatchStateMessage
     public static void Write(int field, in PendingBatch pending, StateWriter state)
     {
         var mark = state.Length;
+        state.Flag(OpenBatch.OrderedFieldNumber, pending.IsOrdered);
         state.Number(OpenBatch.RecordMsFieldNumber, Math.Max(0, pending.RecordMs));
         state.Flag(OpenBatch.ReprocessedFieldNumber, pending.IsReprocessed);
         state.Text(OpenBatch.TraceParentFieldNumber, pending.TraceParent ?? "");
@@ -48,6 +50,7 @@ internal static class BatchStateMessage
         message.HasWindowStartMs ? message.WindowStartMs : null, message.Home)
     {
         TraceParent = message.TraceParent.Length > 0 ? message.TraceParent : null,
+        IsOrdered = message.Ordered,
         IsReprocessed = message.Reprocessed,
         RecordMs = message.RecordMs,
     };

@@ -40,6 +40,12 @@ internal sealed record ConfigurationVersion(long Number, string Text, string By,
     /// <summary>False if the version was applied by a release that passed results between modules through Kafka.</summary>
     public bool HasExecutionPlans { get; init; } = true;
 
+    /// <inheritdoc cref="PipelineConfiguration.PrecedesUpgrade"/>
+    public bool PrecedesUpgrade { get; init; }
+
+    /// <summary>Adds what the store knows about this version to the pipeline that was read from its text.</summary>
+    public PipelineConfiguration Complete(PipelineConfiguration read) => (PrecedesUpgrade ? read.BeforeUpgrade() : read) with { Deployment = Deployment };
+
     /// <summary>The code of the modules. A listing does not have it.</summary>
     public Deployment Deployment { get; init; } = Deployment.None;
 

@@ -18,7 +18,15 @@ internal readonly record struct PendingBatch(string BatchId, SourcePartition Sou
     /// <summary>The timestamp of that record, or the time of the timer that opened the batch, in Unix milliseconds; 0 or less if unknown.</summary>
     public long RecordMs { get; init; }
 
+    /// <summary>True if the batch is in the shard that owns all batches of its source partition. See <see cref="Batches.BatchOrder"/>.</summary>
+    public bool IsOrdered { get; init; }
+
     /// <summary>Returns the shard that holds the module's batch for a given shard count; null if it is the station's shard.</summary>
-    public int? ShardOf(string module, int shards) =>
-        IsHome ? null : WindowStartMs is null ? Murmur2.Partition(BatchId, shards) : EventWindow.ShardOf(Source.Topic, module, shards);
+    public int? ShardOf(string module, int shards) => this switch
+    {
+        { IsHome: true } => null,
+        { WindowStartMs: not null } => EventWindow.ShardOf(Source.Topic, module, shards),
+        { IsOrdered: true } => Placement.OfPartition(Source.Topic, Source.Partition, shards),
+        _ => Murmur2.Partition(BatchId, shards),
+    };
 }

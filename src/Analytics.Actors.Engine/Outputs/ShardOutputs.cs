@@ -160,7 +160,7 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     }
 
     /// <summary>Writes a dead letter to the dead letter topic and to the store.</summary>
-    public void Reject(DeadLetter deadLetter) => Publish(DeadLetters.Add(deadLetter));
+    public void Reject(DeadLetter deadLetter) => Publish(DeadLetters.Add(settings.Pipeline.Protocol.Redact(deadLetter, settings.Pipeline)));
 
     /// <summary>Writes a dead letter that has its id to the dead letter topic.</summary>
     public void Publish(DeadLetter deadLetter)
@@ -296,7 +296,8 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
         BatchRevision? revision = null, string? resultId = null)
     {
         var keyBytes = System.Text.Encoding.UTF8.GetBytes(key);
-        var destination = new TopicPartition(topic, Murmur2.Partition(keyBytes, settings.PartitionsOf(topic)));
+        var partitions = settings.PartitionsOf(topic);
+        var destination = new TopicPartition(topic, revision is null ? Murmur2.Partition(keyBytes, partitions) : Placement.OfBatch(batchId, partitions));
         var origin = new Origin(settings.StoreId, shard, destination.Partition, Outbox.NextSequence(destination));
         var written = KeyValuePair.Create(Header.Origin, origin.ToString());
         KeyValuePair<string, string>[] headers = (version, revision) switch

@@ -47,9 +47,10 @@ internal sealed class KeptCall
         {
             if (State.Call.FailedDependencies.Count == 0) return true;
             if (State.Call.Unrequested) return false;
-            var missing = State.Call.Topics.Count(topic => topic.Status == (int)TopicStatus.Missing && Module!.RequiredTopics.Contains(topic.Topic));
-            if (missing == 0) return true;
-            return Module!.IsCompleteWithout(missing) || Module.OnIncomplete == IncompletePolicy.Call;
+            var missing = State.Call.Topics.Where(topic => topic.Status == (int)TopicStatus.Missing && Module!.RequiredTopics.Contains(topic.Topic)).ToList();
+            if (Module!.IsCompleteWithout(missing.Count)) return true;
+            var lacksResult = !Module.IsCompleteWithout(missing.Count(topic => topic.Stale));
+            return !lacksResult && Module.OnIncomplete == IncompletePolicy.Call;
         }
     }
 

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Pipeline.History;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Engine.Checkpoints;
 
@@ -110,12 +111,18 @@ internal sealed record ConfigurationPlan(
 
     private static string DescribeSource(TopicConfiguration topic, PipelineConfiguration pipeline) => topic.OutputOf is not { } module
         ? $"consumed {DescribeStart(topic.Start)} if the consumer group has no stored offset"
-            + (topic.WarmMs > 0 && topic.Start.Kind != StartKind.Earliest
-                ? $"; the preceding {DurationText.Of(topic.WarmMs)} fill the windows without calls" : "")
+            + DescribeHistory(WarmHistory.Of(pipeline, pipeline.FindKafkaTopic(topic.SourceName) ?? topic))
         : pipeline.IsLocalOutput(topic.Name)
         ? $"modules that depend on {module} receive its results directly"
             + (topic.External ? ", and the results of other producers (external) from Kafka" : "")
         : $"consumed if an enabled module depends on {module}, because {pipeline.ConsumeReason(topic)}";
+
+    private static string DescribeHistory(WarmHistory history) => history.LengthMs switch
+    {
+        0 => "",
+        WarmHistory.Unlimited => "; the preceding records fill the windows without calls",
+        var lengthMs => $"; the preceding {DurationText.Of(lengthMs)} fill the windows without calls",
+    };
 
     private static string DescribeStart(StartPosition start) => start.Kind switch
     {

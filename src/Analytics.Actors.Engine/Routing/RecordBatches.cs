@@ -22,6 +22,7 @@ internal sealed class TopicBatches
     private readonly FieldLocator? time;
     private readonly ShardSettings settings;
     private readonly LocalClock clock;
+    private readonly bool hasOneStation;
     private readonly HashSet<string> sharedIds = new(Utf8Names.Comparer);
     private RecordBatches? current;
 
@@ -36,6 +37,7 @@ internal sealed class TopicBatches
         var modules = topics.SelectMany(topic => ModulesOf(topic, settings.Pipeline)).DistinctBy(module => module.Name).ToList();
         byRecord = modules.Where(module => module.Batch.Kind == BatchKind.Record).ToList();
         byWindow = modules.Where(module => module.Batch.Kind == BatchKind.Window).ToList();
+        hasOneStation = topics.All(declared => HasOneStation(declared.SourceName, settings.Pipeline));
         time = topic?.TimeField is null ? null : new FieldLocator([topic.TimeField]);
     }
 
@@ -56,6 +58,14 @@ internal sealed class TopicBatches
     public RecordBatches? Begin(in LogRecord record, int incarnation, RoutedRecord into) =>
         byRecord.Count + byWindow.Count == 0 ? null : (current ??= new RecordBatches(this)).Begin(record, incarnation, into);
 
+    // True if no record of the Kafka topic can have several stations, unless it is misrouted.
+    private static bool HasOneStation(string source, PipelineConfiguration pipeline)
+    {
+        if (pipeline.FindKafkaTopic(source) is not { Keyed: false } topic) return true;
+        var readers = pipeline.Sources.GetValueOrDefault(source)?.Readers ?? [topic];
+        return readers.All(reader => reader.Envelope is [{ Kind: EnvelopeKind.Object }] && reader.StationPaths.SequenceEqual(readers[0].StationPaths));
+    }
+
     // Open batches keep the ids of their stations. A new string per record and station would be work for every garbage collection.
     private string Share(ReadOnlySpan<byte> id)
     {
@@ -74,12 +84,15 @@ internal sealed class TopicBatches
         private string batchId = "";
         private SmallList<string> stations;
         private int incarnation;
+        private bool isOrdered;
         private long recordMs, timeMs;
 
         internal RecordBatches Begin(in LogRecord next, int nextIncarnation, RoutedRecord destination)
         {
             record = (next.Partition, next.Offset, next.Origin);
             incarnation = nextIncarnation;
+            // The id of a record that a switch of brokers has renamed selects a shard that has not read the record yet.
+            isOrdered = !topic.settings.Pipeline.PrecedesUpgrade && next.BatchId is null;
             into = destination;
             stations = default;
             recordMs = RecordTimestamp.Read(next.TimestampMs);
@@ -121,19 +134,22 @@ internal sealed class TopicBatches
         }
 
         /// <summary>
-        /// Returns the batches that the record opened for all of its stations. Call this after the last station event. A batch of one
-        /// station lives on that station's shard, which needs no message. A batch of several stations is announced to the shard that its id
-        /// hashes to.
+        /// Returns the batches that the record opened for all of its stations. Call this after the last station event. If the topic's records
+        /// have only one station, a batch lives on that station's shard, which needs no message. Any other batch is announced to the shard that owns the
+        /// batches of the partition.
         /// </summary>
         public RoutedEvents.RowRange Complete()
         {
             var references = into.Events.Batches;
             var first = references.Count;
+            var isHome = stations.Count == 1 && (topic.hasOneStation || !isOrdered);
             foreach (var module in topic.byRecord)
-                references.Add(new BatchReference { Module = module.Name, BatchId = batchId, Home = stations.Count == 1 });
-            if (topic.byRecord.Count > 0 && stations.Count > 1)
+                references.Add(new BatchReference { Module = module.Name, BatchId = batchId, Home = isHome, Ordered = isOrdered && !isHome });
+            if (topic.byRecord.Count > 0 && stations.Count > 0 && !isHome)
             {
-                var manifest = ManifestTo(Murmur2.Partition(batchId, topic.settings.ShardCount));
+                var (source, shards) = (record.Partition, topic.settings.ShardCount);
+                var manifest = ManifestTo(isOrdered ? Placement.OfPartition(source.Topic, source.Partition, shards) : Murmur2.Partition(batchId, shards));
+                manifest.Ordered = isOrdered;
                 manifest.BatchId = batchId;
                 manifest.Modules.Add(topic.byRecord.Select(module => module.Name));
                 manifest.Stations.Add(stations);

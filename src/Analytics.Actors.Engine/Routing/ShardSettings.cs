@@ -1,6 +1,5 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Transforms;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Positions;
@@ -200,8 +199,7 @@ internal sealed record ShardSettings
 
     /// <summary>Returns the shard whose node reports the consumption progress of a source partition.</summary>
     public ShardId ReporterOf(TopicPartition source) =>
-        ReaderOf(source)
-            ?? new((int)((uint)(Murmur2.Partition(source.Topic, ShardCount) + source.Partition) % (uint)ShardCount));
+        ReaderOf(source) ?? new(Placement.OfPartition(source.Topic, source.Partition, ShardCount));
 
     /// <summary>
     /// Returns the shard that closes a shard's dead letters: the shard itself, or another shard if resharding removed it.

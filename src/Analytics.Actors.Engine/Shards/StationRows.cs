@@ -29,7 +29,8 @@ internal static class StationRows
     public static IReadOnlyList<string> WindowKeys(IEnumerable<string> stations, PipelineConfiguration pipeline)
     {
         var topics = pipeline.Topics.Values.Where(topic => topic.Scope == TopicScope.Station).SelectMany(RowNamesOf)
-            .Concat(pipeline.Spans.Keys).Concat(pipeline.DeviceWindows.Keys).Concat(pipeline.Modules.Keys.Select(ModuleStateRows.RowName))
+            .Concat(pipeline.Spans.Values.SelectMany(RowNamesOf))
+            .Concat(pipeline.DeviceWindows.Keys).Concat(pipeline.Modules.Keys.Select(ModuleStateRows.RowName))
             .Concat(ForecastRows.RowNames(pipeline)).ToList();
         return [.. stations.SelectMany(station => topics.Select(topic => WindowKey(station, topic)))];
     }
@@ -170,7 +171,7 @@ internal static class StationRows
         return window?.NewestText(new FieldLocator([zone.Member])) is { Length: > 0 } name && LocalClock.TryParse(name, out var clock) ? clock : null;
     }
 
-    // A sampled grid has several rows, so that a sample rewrites only a small one.
+    // A sampled grid and the event-time windows of a topic have several rows, so that an item rewrites only a small one.
     private static IEnumerable<string> RowNamesOf(TopicConfiguration topic) =>
         Enumerable.Range(0, TopicWindows.RowCountOf(topic)).Select(number => RowName(topic.Name, number));
 
@@ -189,6 +190,7 @@ internal static class StationRows
         station.Entry.WasSaved = true;
         station.IsPaused = state.Paused;
         foreach (var module in state.FailedModules) station.Calls.Of(module).HasFailed = true;
+        foreach (var module in state.ModulesWithoutResult) station.Calls.Of(module).LacksResult = true;
         if (state.StatesExpireMs > 0 && station.States is { } states) states.ExpiresMs = state.StatesExpireMs;
         station.Entry.SavedWakeMs = state.WakeMs > 0 ? state.WakeMs : null;
         // The stored order is that of the queues. A call that has waited for a missing topic can follow a newer one.
@@ -216,7 +218,7 @@ internal static class StationRows
             else trigger.Pinned = topics;
             station.Context.Calls.Measure(trigger);
             trigger.IsInputSaved = true;
-            if (saved.CapturedMs > 0 || trigger.IsAwaiting || !trigger.IsRequested)
+            if (saved.CapturedMs > 0 || trigger.IsAwaiting || trigger.IsSkipped)
             {
                 queue.Add(trigger);
                 continue;

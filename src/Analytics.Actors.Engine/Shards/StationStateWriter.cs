@@ -32,6 +32,8 @@ internal static class StationStateWriter
         foreach (var queue in station.Calls.Queues.All)
             for (var position = 0; position < queue.Count; position++) SaveRow(station, queue[position], position, callRows, state);
         for (var index = station.Calls.Queues.Count - 1; index >= 0; index--)
+            if (station.Calls.Queues.At(index) is { LacksResult: true } lacking) state.Text(StationState.ModulesWithoutResultFieldNumber, lacking.Name);
+        for (var index = station.Calls.Queues.Count - 1; index >= 0; index--)
             if (station.Calls.Queues.At(index) is { HasFailed: true } failed) state.Text(StationState.FailedModulesFieldNumber, failed.Name);
         if (station.States is { ExpiresMs: not DueTimes.Never } states)
             state.Number(StationState.StatesExpireMsFieldNumber, states.ExpiresMs);
@@ -157,6 +159,8 @@ internal static class StationStateWriter
         var reason = captured.Reason;
         ReadOnlySpan<byte> json = [];
         int? filled = null;
+        IReadOnlyList<Range> ranges = [];
+        var utcOffsetMs = 0L;
         MeasuredSeriesState? measured = null;
         try
         {
@@ -165,6 +169,8 @@ internal static class StationStateWriter
             {
                 json = fragment.Saved.Span;
                 filled = fragment.FilledPeriods;
+                ranges = fragment.FilledRanges;
+                utcOffsetMs = fragment.Form.UtcOffsetMs;
                 measured = SavedFragments.MeasuredOf(fragment, captured.Topic, forecast);
             }
         }
@@ -174,7 +180,15 @@ internal static class StationStateWriter
             reason = $"Cannot build the module input from the window of {captured.Topic}: {RecordFault.Describe(cause)}";
         }
 
+        state.Number(SavedTopic.UtcOffsetMsFieldNumber, utcOffsetMs);
         var start = state.Length;
+        for (var index = ranges.Count - 1; index >= 0; index--)
+        {
+            state.Varint((ulong)ranges[index].End.Value);
+            state.Varint((ulong)ranges[index].Start.Value);
+        }
+
+        if (ranges.Count > 0) state.Close(SavedTopic.FilledRangesFieldNumber, start);
         if (measured is not null) state.Message(SavedTopic.MeasuredFieldNumber, measured);
         if (filled is { } periods) state.OptionalNumber(SavedTopic.FilledPeriodsFieldNumber, periods);
         state.Number(SavedTopic.AsOfMsFieldNumber, storesData ? 0 : captured.Window?.AsOfMs ?? 0);

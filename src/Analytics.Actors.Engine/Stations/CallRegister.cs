@@ -236,6 +236,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
         RecordMs = trigger.KnownRecordMs ?? input.TimeMs,
         Order = OrderOf(trigger),
         HasWorked = !trigger.IsReplay && owner.HasWorked(module.Name),
+        IsExpectedToWork = !trigger.IsReplay && !owner.HasFailed(module.Name) && Modules.Worked.Contains(module.Name),
         IsRepeat = trigger.IsRepeat,
         IsIsolated = MayRunIsolated(trigger),
     };

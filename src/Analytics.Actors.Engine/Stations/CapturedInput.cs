@@ -25,14 +25,13 @@ internal readonly record struct CapturedTopic(
     /// <summary>True if no window holds this data in its current state, so a checkpoint must store the captured fragment.</summary>
     public bool IsSuperseded => Window is null ? Fragment is not null : Window.Version != Version;
 
-    /// <summary>True if the topic is the previous output of a module that returned no result for the cause of this input.</summary>
+    /// <summary>
+    /// True if the topic is the output of a module that has no result for the data of this input. The topic is then missing. Only a call that release
+    /// 0.10 has stored can have the previous result instead.
+    /// </summary>
     public bool IsStale { get; init; }
 
-    /// <summary>
-    /// True if the output is stale and there is no previous output either. One that arrives before the call starts is used, but remains
-    /// stale.
-    /// </summary>
-    public bool MayStillArrive => IsStale && Status == TopicStatus.Missing;
+    public static CapturedTopic WithoutResult(string output) => new(output, TopicStatus.Missing, "", 0, null, null, 0) { IsStale = true };
 }
 
 /// <summary>
@@ -88,17 +87,19 @@ internal sealed record CapturedInput(long TimeMs, CapturedTopic[] Topics)
 
     private DataQuality QualityOf(IReadOnlyList<string> overwritten)
     {
-        var (availableCount, filledCount) = (0, 0);
+        var (availableCount, filledCount, rangesCount) = (0, 0, 0);
         foreach (ref readonly var topic in Topics.AsSpan())
         {
             if (topic.Status != TopicStatus.Available) continue;
             availableCount++;
             if (topic.Fragment?.FilledPeriods is not null) filledCount++;
+            if (topic.Fragment?.FilledRanges is [_, ..]) rangesCount++;
         }
 
         var ages = new KeyValuePair<string, double>[availableCount];
         var filled = filledCount == 0 ? [] : new KeyValuePair<string, int>[filledCount];
-        (availableCount, filledCount) = (0, 0);
+        var filledRanges = rangesCount == 0 ? [] : new KeyValuePair<string, IReadOnlyList<Range>>[rangesCount];
+        (availableCount, filledCount, rangesCount) = (0, 0, 0);
         List<KeyValuePair<string, string>>? failed = null;
         foreach (ref readonly var topic in Topics.AsSpan())
         {
@@ -106,6 +107,7 @@ internal sealed record CapturedInput(long TimeMs, CapturedTopic[] Topics)
             if (topic.Status != TopicStatus.Available) continue;
             ages[availableCount++] = KeyValuePair.Create(topic.Topic, topic.AgeSeconds);
             if (topic.Fragment?.FilledPeriods is { } periods) filled[filledCount++] = KeyValuePair.Create(topic.Topic, periods);
+            if (topic.Fragment?.FilledRanges is [_, ..] ranges) filledRanges[rangesCount++] = KeyValuePair.Create(topic.Topic, ranges);
         }
 
         return new DataQuality
@@ -118,6 +120,7 @@ internal sealed record CapturedInput(long TimeMs, CapturedTopic[] Topics)
             // Several inputs share these lists.
             AgeSeconds = Array.AsReadOnly(ages),
             FilledPeriods = Array.AsReadOnly(filled),
+            FilledRanges = Array.AsReadOnly(filledRanges),
             Overwritten = overwritten,
         };
     }

@@ -23,6 +23,9 @@ internal interface ICallOwner
     /// <inheritdoc cref="ModuleCall.HasWorked"/>
     bool HasWorked(string module);
 
+    /// <summary>Returns true if the previous call of the module has failed.</summary>
+    bool HasFailed(string module) => false;
+
     /// <summary>Starts the next call of a module whose suspension has ended.</summary>
     void ModuleResumed(string module, long nowMs);
 

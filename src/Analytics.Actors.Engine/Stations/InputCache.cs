@@ -13,7 +13,7 @@ internal sealed class InputCache
 
     public TopicLists TopicLists { get; } = new();
 
-    /// <summary>Returns the last data quality if it describes these topics too. A cached quality has no failed topics and no overwritten fields.</summary>
+    /// <summary>Returns the last data quality if it describes these topics too. It has no failed topics, overwritten fields or filled ranges.</summary>
     public DataQuality? FindQuality(ReadOnlySpan<CapturedTopic> topics)
     {
         if (topics.Length != described.Length) return null;
@@ -24,7 +24,7 @@ internal sealed class InputCache
 
     public void Remember(ReadOnlySpan<CapturedTopic> topics, DataQuality ofTopics)
     {
-        if (ofTopics.FailedTopics.Count > 0 || ofTopics.Overwritten.Count > 0) return;
+        if (ofTopics is not { FailedTopics: [], Overwritten: [], FilledRanges: [] }) return;
         if (described.Length != topics.Length) Array.Resize(ref described, topics.Length);
         for (var index = 0; index < topics.Length; index++) described[index] = Describe(topics[index]);
         quality = ofTopics;

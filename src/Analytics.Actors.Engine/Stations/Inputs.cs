@@ -19,7 +19,7 @@ internal static class Inputs
         for (var index = 0; index < module.RequiredTopics.Count; index++)
         {
             var topic = module.RequiredTopics[index];
-            var isAvailable = Find(pinned, topic) is { MayStillArrive: false } pinnedTopic
+            var isAvailable = Find(pinned, topic) is { } pinnedTopic
                 ? pinnedTopic.Status != TopicStatus.Missing
                 : HasData(WindowOf(station, topic), nowMs);
             if (isAvailable || (expectsOutputs && station.Context.Pipeline.Topics[topic].OutputOf is not null))
@@ -35,6 +35,16 @@ internal static class Inputs
         return missing ?? (IReadOnlyList<string>)[];
     }
 
+    /// <summary>Returns true if waiting cannot complete the input, because a dependency has no result for it.</summary>
+    /// <param name="missing">The result of <see cref="Missing"/>.</param>
+    public static bool LacksResult(ModuleConfiguration module, ReadOnlySpan<CapturedTopic> pinned, IReadOnlyList<string> missing)
+    {
+        var lacking = 0;
+        foreach (var topic in missing)
+            if (Find(pinned, topic) is { IsStale: true }) lacking++;
+        return !module.IsCompleteWithout(lacking);
+    }
+
     /// <summary>Captures a snapshot of the module's input.</summary>
     public static CapturedInput Capture(Station station, ModuleConfiguration module, Trigger trigger, long nowMs)
     {
@@ -45,8 +55,7 @@ internal static class Inputs
             var pinned = Find(trigger.Pinned, topic);
             // Recovery ages a window to the time of the input. Pinned data that has expired by then must be stored with the call.
             Age(pinned?.Window, nowMs);
-            topics[index] = pinned is { MayStillArrive: false } pinnedTopic ? pinnedTopic
-                : Capture(topic, WindowOf(station, topic), nowMs) with { IsStale = pinned is not null };
+            topics[index] = pinned ?? Capture(topic, WindowOf(station, topic), nowMs);
         }
 
         return new CapturedInput(station.Context.ClockOf(module).At(nowMs), topics)
@@ -67,7 +76,7 @@ internal static class Inputs
     public static CapturedTopic Pin(string topic, TopicWindow? entries, long nowMs) =>
         Capture(topic, entries, nowMs) with { Window = null, Version = -1 };
 
-    /// <summary>Pins the current data of the module's topics for a call that waits for the outputs of other modules.</summary>
+    /// <summary>Pins the current data of the module's topics for a call that waits for missing topics, or for the outputs of other modules.</summary>
     /// <param name="awaited">The calls of those modules.</param>
     public static ArraySegment<CapturedTopic> PinAll(
         Station station, ModuleConfiguration module, ReadOnlySpan<CapturedTopic> pinned, in SmallList<Trigger> awaited, long nowMs)
@@ -90,8 +99,8 @@ internal static class Inputs
     /// <summary>
     /// Pins a module's current output for a trigger that has waited for it. The output becomes the last of the pinned topics.
     /// </summary>
-    /// <param name="isNew">True if the output was computed for the same cause; false if the previous output is used as stale data.</param>
-    public static void PinOutput(Station station, Trigger trigger, string output, bool isNew, long nowMs)
+    /// <param name="hasResult">False if the module has no result for the trigger's data. The input then lacks the output.</param>
+    public static void PinOutput(Station station, Trigger trigger, string output, bool hasResult, long nowMs)
     {
         var topics = trigger.Pinned.Array!;
         var count = 0;
@@ -99,18 +108,18 @@ internal static class Inputs
             if (topic.Topic != output) topics[count++] = topic;
         // The array of a trigger that was loaded from the store has no spare capacity.
         if (count == topics.Length) Array.Resize(ref topics, count + 1);
-        topics[count] = Capture(output, WindowOf(station, output), nowMs) with { IsStale = !isNew };
+        topics[count] = hasResult ? Capture(output, WindowOf(station, output), nowMs) : CapturedTopic.WithoutResult(output);
         trigger.Pinned = new ArraySegment<CapturedTopic>(topics, 0, count + 1);
     }
 
-    /// <summary>Returns a copy of the pinned topics with the previous output of a module that is not called for the same cause.</summary>
-    public static CapturedTopic[] WithStaleOutput(Station station, ReadOnlySpan<CapturedTopic> pinned, string output, long nowMs)
+    /// <summary>Returns a copy of the pinned topics that excludes the output of a module, which has no result for the current data.</summary>
+    public static CapturedTopic[] WithoutOutput(ReadOnlySpan<CapturedTopic> pinned, string output)
     {
         var topics = new CapturedTopic[Find(pinned, output) is null ? pinned.Length + 1 : pinned.Length];
         var count = 0;
         foreach (ref readonly var topic in pinned)
             if (topic.Topic != output) topics[count++] = topic;
-        topics[count] = Capture(output, WindowOf(station, output), nowMs) with { IsStale = true };
+        topics[count] = CapturedTopic.WithoutResult(output);
         return topics;
     }
 

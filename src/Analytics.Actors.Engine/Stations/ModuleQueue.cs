@@ -37,6 +37,12 @@ internal sealed class ModuleQueue(string module) : INamed
     /// <summary>Whether the last call has failed. Null if no call has ended since the station was loaded, unless a failure was stored.</summary>
     public bool? HasFailed { get; set; }
 
+    /// <summary>
+    /// True if the latest trigger has ended without a result, so that the stored output belongs to earlier data. It is tracked only for a module in
+    /// <see cref="Core.Pipeline.ExecutionPlans.Coupled"/>.
+    /// </summary>
+    public bool LacksResult { get; set; }
+
     /// <summary>The latest windows in which a result has superseded all failed calls. Further results need not repeat that.</summary>
     public Queue<string>? SupersededWindows { get; set; }
 
@@ -65,17 +71,16 @@ internal sealed class ModuleQueue(string module) : INamed
     public Trigger? Latest => ready.Count > 0 && ready[^1].Attempts == 0 ? ready[^1] : WaitingCount > 0 ? waiting![^1] : null;
 
     /// <summary>
-    /// The next trigger, if no output arrived that would call the module. It reports no result once all earlier triggers have their
-    /// outcomes.
+    /// The next trigger, if it does not call the module. It reports no result once all earlier triggers have their outcomes.
     /// </summary>
     public Trigger? Skippable =>
-        Running is null && ready.Count > 0 && ready[0] is { IsRequested: false, IsAwaiting: false, Captured: null } next ? next : null;
+        Running is null && ready.Count > 0 && ready[0] is { IsSkipped: true, IsAwaiting: false, Captured: null } next ? next : null;
 
     /// <summary>The first of the triggers that wait for no topic and are not running.</summary>
     public Trigger? First => ready.Count > 0 ? ready[0] : null;
 
-    /// <summary>The newest trigger that waits for no topic.</summary>
-    public Trigger? Last => ready.Count > 0 ? ready[^1] : Running;
+    /// <summary>The trigger whose outcome comes last.</summary>
+    public Trigger? Last => Count == 0 ? null : this[Count - 1];
 
     /// <summary>Returns when a retry or the end of a wait for a stuck call is due, in ms; null if there is none.</summary>
     /// <param name="canStart">True if calls are allowed to start.</param>

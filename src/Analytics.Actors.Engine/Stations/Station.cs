@@ -221,6 +221,8 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
     public bool HasWorked(string module) =>
         Calls.Of(module).HasFailed is { } hasFailed ? !hasFailed : Entry.WasLoaded && context.Calls.Modules.Worked.Contains(module);
 
+    public bool HasFailed(string module) => Calls.Of(module).HasFailed == true;
+
     public void ModuleResumed(string module, long nowMs)
     {
         var queue = Calls.Of(module);
@@ -343,7 +345,14 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
     {
         // A row that holds only these flags would never be deleted.
         foreach (var queue in Calls.Queues.All)
-            if (queue.HasFailed == true && Windows.IsEmpty) (queue.HasFailed, isDirty) = (null, true);
+        {
+            var hasFlags = queue.HasFailed == true || queue.LacksResult;
+            if (!hasFlags || !Windows.IsEmpty) continue;
+            queue.HasFailed = null;
+            queue.LacksResult = false;
+            isDirty = true;
+        }
+
         if (Forecasts.Length > 0 && Windows.IsEmpty) StationForecast.Clear(Forecasts);
         States?.ReviewRetention(this, nowMs);
     }

@@ -106,11 +106,12 @@ internal struct StationCalls
             foreach (var dependency in step.WaitsFor)
             {
                 if (begun[dependency] is { } before) awaited.Add(before);
-                else own = Inputs.WithStaleOutput(station, own, steps[dependency].Module.OutputTopic, nowMs);
+                else own = Inputs.WithoutOutput(own, steps[dependency].Module.OutputTopic);
             }
 
             var planned = awaited.Count;
-            if (station.Context.Calls.Modules.Delayed.Count > 0 && (step.IsDirect || planned > 0)) AwaitDelayed(station, plan, step.Module, ref awaited, nowMs);
+            if (step.IsDirect || planned > 0) own = AwaitEarlier(station, plan, step, own, ref awaited, nowMs);
+
             var trigger = Fire(station, step, awaited, planned, pending, own, nowMs, ownSpan, traceParent);
             trigger?.RecordMs = recordMs;
             begun[index] = trigger;
@@ -360,13 +361,27 @@ internal struct StationCalls
     private static bool IsOverdue(Station station, ModuleQueue queue, long nowMs) =>
         queue.IsStuck && queue.WaitUntilMs <= nowMs && !station.Context.Calls.Modules.IsSuspended(queue.Name);
 
-    // Without an outage, the calls of earlier records would have returned. So a step also waits for those of a dependency that this cause does not trigger.
-    private void AwaitDelayed(Station station, ExecutionPlan plan, ModuleConfiguration module, ref SmallList<Trigger> awaited, long nowMs)
+    // Adds the calls of the dependencies that this cause does not trigger. Returns the pinned topics, without the outputs that belong to earlier data.
+    private CapturedTopic[] AwaitEarlier(Station station, ExecutionPlan plan, PlanStep step, CapturedTopic[] pinned, ref SmallList<Trigger> awaited, long nowMs)
+    {
+        foreach (var dependency in step.Coupled)
+        {
+            var queue = Of(dependency.Name);
+            if (queue.Last is { } last && !IsGivenUp(station, last, nowMs)) awaited.Add(last);
+            else if (queue.Count > 0 || queue.LacksResult) pinned = Inputs.WithoutOutput(pinned, dependency.OutputTopic);
+        }
+
+        if (station.Context.Calls.Modules.Delayed.Count > 0) AwaitDelayed(station, plan, step, ref awaited, nowMs);
+        return pinned;
+    }
+
+    // Without an outage, the calls of earlier records would have returned.
+    private void AwaitDelayed(Station station, ExecutionPlan plan, PlanStep step, ref SmallList<Trigger> awaited, long nowMs)
     {
         var pipeline = station.Context.Pipeline;
-        foreach (var topic in module.Topics)
+        foreach (var topic in step.Module.Topics)
         {
-            if (pipeline.Topics[topic].OutputOf is not { } writer || module.IsNotAwaited(topic) || !pipeline.IsLocalOutput(topic)) continue;
+            if (pipeline.Topics[topic].OutputOf is not { } writer || step.Module.IsNotAwaited(topic) || !pipeline.IsLocalOutput(topic)) continue;
             if (!station.Context.Calls.Modules.Delayed.Contains(writer) || plan.Find(writer) is not null) continue;
             if (Of(writer).Last is { } last && !IsGivenUp(station, last, nowMs)) awaited.Add(last);
         }
@@ -387,7 +402,8 @@ internal struct StationCalls
         var skipsIncomplete = module.OnIncomplete == IncompletePolicy.Wait;
         IReadOnlyList<string> missing = skipsIncomplete || awaited.Count == 0
             ? Inputs.Missing(station, module, pinned, nowMs, awaited.Count > 0) : [];
-        if (missing.Count > 0 && skipsIncomplete) return Skip(station, module, pending, NotReady(missing), nowMs);
+        var staysIncomplete = missing.Count > 0 && (skipsIncomplete || Inputs.LacksResult(module, pinned, missing));
+        if (staysIncomplete) return Skip(station, module, pending, NotReady(missing), nowMs);
 
         station.CoreIsDirty = true;
         var queue = Of(module.Name);
@@ -432,6 +448,7 @@ internal struct StationCalls
         }
         else if (missing.Count > 0)
         {
+            trigger.Pinned = Inputs.PinAll(station, module, pinned, awaited, nowMs);
             queue.AddWaiting(trigger);
         }
         else
@@ -444,12 +461,21 @@ internal struct StationCalls
         return trigger;
     }
 
-    private static Trigger? Skip(
+    private Trigger? Skip(
         Station station, ModuleConfiguration module, ReadOnlySpan<(string Module, PendingBatch Batch)> pending, string reason, long nowMs)
     {
+        TrackResult(station, module, hasResult: false);
         foreach (ref readonly var entry in pending)
             if (entry.Module == module.Name) CallOutcomes.ReportNoResult(station, module.Name, entry.Batch, reason, nowMs);
         return null;
+    }
+
+    private void TrackResult(Station station, ModuleConfiguration module, bool hasResult)
+    {
+        if (!station.Context.Pipeline.Plans.Coupled.Contains(module.Name)) return;
+        var queue = Of(module.Name);
+        station.CoreIsDirty |= queue.LacksResult == hasResult;
+        queue.LacksResult = !hasResult;
     }
 
     private static string NotReady(IReadOnlyList<string> missing) => "not ready: no data from " + string.Join(", ", missing);
@@ -518,14 +544,15 @@ internal struct StationCalls
         }
 
         var isNew = outcome.Kind == CallOutcomeKind.Result && station.StoreResult(output, outcome.Json, nowMs);
+        TrackResult(station, module, isNew);
         NotifyDependents(station, output, trigger, isNew, alone, nowMs, failure);
         if (isNew && !trigger.IsPlanned) Begin(station, station.Context.Pipeline.Plans.Of(output.Name), [], [], trigger.RecordMs, nowMs);
     }
 
     /// <summary>Notifies the triggers that wait for a module's output.</summary>
-    /// <param name="isNew">True if this call produced the output; false if it produced none and the previous output is used.</param>
+    /// <param name="isNew">True if this call produced the output; false if it produced none.</param>
     /// <param name="alone">The origin of the output record, if the result was produced without a batch.</param>
-    /// <param name="failure">Set if the call has become a dead letter.</param>
+    /// <param name="failure">Set if the call has failed, or was skipped because of a failed call.</param>
     private void NotifyDependents(
         Station station, TopicConfiguration output, Trigger finished, bool isNew, Origin? alone, long nowMs, Core.Protocol.FailedDependency? failure = null)
     {
@@ -536,7 +563,8 @@ internal struct StationCalls
             if (!isSameCause && !trigger.Awaits.Remove(-finished.Id)) continue;
             var reader = context.Modules[trigger.Module];
             trigger.IsRequested |= isSameCause && isNew && context.Pipeline.Triggers(output.Name, reader);
-            Inputs.PinOutput(station, trigger, output.Name, isNew || !isSameCause, nowMs);
+            var needsThisResult = isSameCause || context.Pipeline.Plans.IsCoupled(reader, finished.Module);
+            Inputs.PinOutput(station, trigger, output.Name, isNew || !needsThisResult, nowMs);
             trigger.IsInputSaved = false;
             if (isNew || failure is not null) FailedCalls.SetDependency(trigger, output.Name, isSameCause ? failure : null);
             if (isSameCause && trigger.Batches.Count == 0 && reader.Batch.Kind == BatchKind.Record && BatchAfter(output, finished, alone) is { } batch)
@@ -554,24 +582,24 @@ internal struct StationCalls
     {
         station.CoreIsDirty = true;
         // Outcomes are reported in order, because dependents must see the result of an earlier call as the latest result.
-        if (!trigger.IsRequested && queue.Skippable != trigger) return;
-        var missing = trigger.IsRequested ? Inputs.Missing(station, module, trigger.Pinned, nowMs) : [];
-        if (trigger.IsRequested && missing.Count == 0)
+        if (trigger.IsSkipped && queue.Skippable != trigger) return;
+        var missing = trigger.IsSkipped ? [] : Inputs.Missing(station, module, trigger.Pinned, nowMs);
+        if (!trigger.IsSkipped && missing.Count == 0)
         {
             Capture(station, module, trigger, nowMs);
             return;
         }
 
         queue.Remove(trigger);
-        if (trigger.IsRequested && module.OnIncomplete == IncompletePolicy.Call)
+        var lacksResult = trigger.IsSkipped || Inputs.LacksResult(module, trigger.Pinned, missing);
+        if (!lacksResult && module.OnIncomplete == IncompletePolicy.Call)
         {
             trigger.IncompleteDueMs = IncompleteDueMs(station, module, nowMs);
             queue.AddWaiting(trigger);
             return;
         }
 
-        Finish(station, module, trigger,
-            new CallOutcome(CallOutcomeKind.Nothing, default, trigger.IsRequested ? NotReady(missing) : NoOutputReason), nowMs);
+        Finish(station, module, trigger, new CallOutcome(CallOutcomeKind.Nothing, default, lacksResult ? NoOutputReason : NotReady(missing)), nowMs);
     }
 
     private void SkipUntriggered(Station station, long nowMs)

@@ -33,6 +33,7 @@ internal readonly record struct StationEvent(
         new(batch.BatchId, Source, Place.Offset, batch.HasWindowStartMs ? batch.WindowStartMs : null, batch.Home)
         {
             TraceParent = TraceParent,
+            IsOrdered = batch.Ordered,
             IsReprocessed = IsReprocessed,
             RecordMs = TimestampMs,
         };

@@ -29,12 +29,11 @@ internal sealed class Trigger(long id, string module)
 
     /// <summary>
     /// The ids of the triggers in the same station whose outcomes this trigger waits for. They belong to the modules that it depends on.
-    /// The data of its other topics is pinned while it waits. A negated id is a call of an earlier cause, which an outage has delayed. That call only
-    /// supplies its output.
+    /// The data of its other topics is pinned while it waits. A negated id is a call of an earlier cause, which only supplies its output.
     /// </summary>
     public ref SmallList<long> Awaits => ref awaits;
 
-    /// <summary>The outputs that the trigger lacks because of failed calls, or null. If its own call is skipped, it becomes a dead letter too.</summary>
+    /// <summary>The outputs that the trigger lacks because of failed calls, or null. Its own call is then skipped, and becomes a dead letter too.</summary>
     public List<Core.Protocol.FailedDependency>? FailedDependencies { get; set; }
 
     /// <summary>True for the call of a batch handler with replayed results. Its failure is no evidence of an outage.</summary>
@@ -50,6 +49,9 @@ internal sealed class Trigger(long id, string module)
     /// True if a record, timer or output has requested the call. A trigger that still waits for outputs may end without a request.
     /// </summary>
     public bool IsRequested { get; set; }
+
+    /// <summary>True if the module is not called, unless an awaited outcome changes that.</summary>
+    public bool IsSkipped => !IsRequested || FailedDependencies is [_, ..];
 
     /// <summary>
     /// True if dependent modules already wait for this outcome. False if an earlier release created the trigger; its outcome then starts a
@@ -112,7 +114,7 @@ internal sealed class Trigger(long id, string module)
 
     /// <summary>
     /// The topics whose data is fixed before the input is captured: a closed second of charging orders, the entries of an event-time
-    /// window, or all topics while the trigger waits for outputs. Triggers of one cause may share the array. A trigger that waits for
+    /// window, or all topics with data while the trigger waits. Triggers of one cause may share the array. A trigger that waits for
     /// outputs owns its array, which has capacity for those outputs and is changed in place.
     /// </summary>
     public ArraySegment<CapturedTopic> Pinned { get; set; } = ArraySegment<CapturedTopic>.Empty;

@@ -43,7 +43,7 @@ internal sealed class AdmittedCalls(ISupervisorHost host)
     public void Withhold(Failure failure)
     {
         Withheld.Add(failure);
-        if (failure.Call.HasWorked) host.Post(new CallDoubted(failure.Call.Id, failure.Releases));
+        if (failure.Call.IsExpectedToWork) host.Post(new CallDoubted(failure.Call.Id, failure.Releases));
     }
 
     public List<Failure> TakeWithheld(Predicate<Failure> matches)

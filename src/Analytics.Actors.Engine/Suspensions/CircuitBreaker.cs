@@ -36,7 +36,7 @@ internal enum CircuitState
     /// <summary>Calls run. A final failure waits briefly, because it may be the first of an outage.</summary>
     Closed,
 
-    /// <summary>Three stations have failed for a record that has succeeded for another. Calls run, and failures wait while that call is repeated.</summary>
+    /// <summary>Calls run, and failures wait while a successful call is repeated. That shows whether the module or the records are at fault.</summary>
     Verifying,
 
     /// <summary>The module is suspended. Its calls stay pending in their shards.</summary>

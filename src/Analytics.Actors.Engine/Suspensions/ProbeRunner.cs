@@ -21,6 +21,9 @@ internal sealed class ProbeRunner(ISupervisorHost host)
 
     public bool IsRunning => running is not null;
 
+    /// <summary>The call that <see cref="RunControl"/> repeats, or null.</summary>
+    public ModuleCall? Control => control?.Call;
+
     public bool HasSucceededFor(long recordMs) => control?.Call.RecordMs >= recordMs;
 
     public void Succeeded(ModuleCall call, long nowMs)

@@ -3,13 +3,14 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Engine.Shards.Outages;
+using Analytics.Actors.Engine.Stations;
 
 namespace Analytics.Actors.Engine.Suspensions;
 
 /// <summary>Drives the <see cref="CircuitBreaker"/> of one module or batch handler from the outcomes of its calls.</summary>
 /// <remarks>
-/// Invariant: a failure is final only after a later call and a record that is no older have succeeded, or when no more evidence can be expected.
-/// A wrong decision loses nothing, because a final failure becomes a dead letter.
+/// Invariant: the failure of a call that was expected to work is final only after a later call has succeeded. If no other call runs, a successful
+/// one is repeated. A wrong decision loses no result, because a final failure becomes a dead letter.
 /// </remarks>
 internal sealed class SupervisedModule(string name, string node, ISupervisorHost host)
 {
@@ -36,6 +37,9 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
 
     // Set in the states Open and HalfOpen.
     private Suspension? suspension;
+
+    // The current verification or suspension rests on fewer failed stations than suggest an outage.
+    private bool isSparse;
 
     public CodeStatus Status => new(code.FirstRecordMs, code.Successes, code.Failures, calls.Repeated, calls.Failed);
 
@@ -111,7 +115,7 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
             case ReportHeldCalls report:
                 module = report.Module;
                 evidence.Messenger = report.Shard;
-                var isFounded = lastFailure.IsUnloadable || evidence.IsSufficient(nowMs);
+                var isFounded = lastFailure.IsUnloadable || isSparse || evidence.IsSufficient(nowMs);
                 suspension?.Receive(report, isFounded, nowMs);
                 break;
         }
@@ -184,6 +188,9 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
         return failure.Call.HasWorked && waitedMs < PatienceMs;
     }
 
+    // How long before its last attempt a call made the one before.
+    private static long RetryTimeMs(ModuleCall call) => call.Id.Attempt > 1 ? AttemptPolicy.RetryDelayMs(call.Module, call.Id.Attempt - 1, jitter: 0) : 0;
+
     private void Raise(CircuitEvent happened, long nowMs)
     {
         state = CircuitBreaker.Next(state, happened);
@@ -218,13 +225,15 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
     {
         if (IsQuiet(nowMs)) RestoreEvidence(nowMs);
         var suggestsOutage = MaySuspend && evidence.IsSufficient(nowMs);
-        if (!suggestsOutage)
+        var lacksEvidence = MaySuspend && (IsQuiet(nowMs) || isSparse) && calls.Withheld.Exists(failure => failure.Call.IsExpectedToWork);
+        isSparse = lacksEvidence && !suggestsOutage;
+        if (!suggestsOutage && !lacksEvidence)
         {
             Dismiss(nowMs);
             return;
         }
 
-        var hasControl = probes.HasSucceededFor(evidence.NewestRecordMs);
+        var hasControl = isSparse ? probes.Control is not null : probes.HasSucceededFor(evidence.NewestRecordMs);
         // Calls that hang can keep the control call from starting.
         var isVerificationOverdue = nowMs >= VerifiedByMs;
         if (!hasControl || isVerificationOverdue) Trip(nowMs);
@@ -311,27 +320,29 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
         var wasJustReviewed = nowMs / ReviewMs == lastSuccess?.EndMs / ReviewMs;
         var skipsReview = isCostly && wasJustReviewed;
         var previousStartMs = lastSuccess?.StartMs ?? long.MinValue;
+        var isVerdict = isSparse && state == CircuitState.Verifying;
         lastSuccess = (Math.Max(previousStartMs, startedMs), nowMs);
         streak = null;
         evidence.CountsAllStations = false;
         probes.Succeeded(call, nowMs);
         code.Successes++;
         Resume(SuspensionEnd.Success, nowMs);
-        if (calls.Withheld.Count > 0 && !skipsReview) SettleRefuted(wasSlow, previousStartMs, nowMs);
+        if (calls.Withheld.Count > 0 && !skipsReview) SettleRefuted(wasSlow, isVerdict, previousStartMs, nowMs);
     }
 
-    private void SettleRefuted(bool wasSlow, long previousStartMs, long nowMs)
+    /// <param name="isVerdict">True if the failures have waited for this success, because no newer record has come.</param>
+    private void SettleRefuted(bool wasSlow, bool isVerdict, long previousStartMs, long nowMs)
     {
         // The calls that the suspension had kept from their first attempt fail beside the premature ones.
         var mayBeOutage = wasSlow || calls.Withheld.Exists(failure => failure.IsPremature);
         foreach (var failure in calls.TakeWithheld(IsDue)) Settle(failure, IsUndecided(failure), nowMs);
         if (calls.Withheld.Exists(failure => AwaitsNewerRecord(failure, nowMs))) lingerUntilMs = nowMs + LingerMs;
 
-        // A timeout during which no call has succeeded also suggests a short outage.
+        // A failure during which no call has succeeded may have been at the end of a short outage.
         bool IsUndecided(Failure failure)
         {
-            var hadNoSuccess = previousStartMs < failure.StartedMs;
-            return mayBeOutage || (failure.IsTimeout && hadNoSuccess);
+            var sinceMs = failure.IsTimeout ? failure.StartedMs : failure.StartedMs - RetryTimeMs(failure.Call);
+            return mayBeOutage || previousStartMs < sinceMs;
         }
 
         bool IsDue(Failure failure)
@@ -339,7 +350,7 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
             var hasLaterSuccess = failure.StartedMs <= lastSuccess?.StartMs;
             if (!hasLaterSuccess && !wasSlow) return false;
             var getsRepetition = IsUndecided(failure) && !failure.Call.IsRepeat;
-            return getsRepetition || !AwaitsNewerRecord(failure, nowMs);
+            return getsRepetition || isVerdict || !AwaitsNewerRecord(failure, nowMs);
         }
     }
 
@@ -347,7 +358,7 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
     private void Settle(Failure failure, bool isUndecided, long nowMs)
     {
         var isOutdated = failure.IsPremature && probes.HasSucceededFor(failure.Call.PlausibleRecordMs);
-        var getsRepetition = isUndecided && failure.Call is { HasWorked: true, IsRepeat: false };
+        var getsRepetition = isUndecided && failure.Call is { IsExpectedToWork: true, IsRepeat: false };
         var isRepeated = isOutdated || getsRepetition;
         if (MaySuspend && isRepeated)
         {
@@ -381,6 +392,7 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
             _ => CircuitEvent.GaveUp,
         };
         Raise(happened, nowMs);
+        isSparse = false;
         if (state == CircuitState.Closed) evidence.Clear();
         if (suspension is null) return;
         host.Post(new ModuleResumed(name));

@@ -16,8 +16,7 @@ internal static class Compaction
         Dictionary<string, ConfigEntryResult> options;
         try
         {
-            var resource = new ConfigResource { Type = ResourceType.Topic, Name = topic };
-            options = (await admin.DescribeConfigsAsync([resource], new DescribeConfigsOptions { RequestTimeout = timeout }).ConfigureAwait(false))[0].Entries;
+            options = await DescribeAsync(admin, topic, timeout).ConfigureAwait(false);
         }
         catch (KafkaException failed)
         {
@@ -26,11 +25,33 @@ internal static class Compaction
         }
 
         if (options.GetValueOrDefault(Policy)?.Value is not { } policy) return Unknown(topic, $"the brokers do not report {Policy}");
-        if (!policy.Contains("compact", StringComparison.OrdinalIgnoreCase)) return null;
+        if (!Compacts(policy)) return null;
         var lagMs = long.TryParse(options.GetValueOrDefault(MinLag)?.Value, CultureInfo.InvariantCulture, out var configured) ? configured : 0;
         if (lagMs > 0 && lagMs >= (ageMs ?? long.MaxValue)) return null;
         return $"Topic {topic} is compacted ({Policy}={policy}), so Kafka may have removed all records except the latest one of each key. "
             + $"Inputs may lack earlier values. To keep history, raise the topic's {MinLag}, which is {lagMs}.";
+    }
+
+    /// <summary>Returns false also if the brokers do not report the topic's policy.</summary>
+    public static async Task<bool> IsEnabledAsync(IAdminClient admin, string topic, TimeSpan timeout)
+    {
+        try
+        {
+            var options = await DescribeAsync(admin, topic, timeout).ConfigureAwait(false);
+            return options.GetValueOrDefault(Policy)?.Value is { } policy && Compacts(policy);
+        }
+        catch (KafkaException)
+        {
+            return false;
+        }
+    }
+
+    private static bool Compacts(string policy) => policy.Contains("compact", StringComparison.OrdinalIgnoreCase);
+
+    private static async Task<Dictionary<string, ConfigEntryResult>> DescribeAsync(IAdminClient admin, string topic, TimeSpan timeout)
+    {
+        var resource = new ConfigResource { Type = ResourceType.Topic, Name = topic };
+        return (await admin.DescribeConfigsAsync([resource], new DescribeConfigsOptions { RequestTimeout = timeout }).ConfigureAwait(false))[0].Entries;
     }
 
     private static string Unknown(string topic, string reason) =>

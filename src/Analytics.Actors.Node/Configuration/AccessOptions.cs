@@ -38,8 +38,8 @@ internal sealed class SecretText(string text)
 internal sealed record TlsOptions(string Certificate, string Key, string? ClientCa, IReadOnlyDictionary<string, Right> Clients);
 
 /// <summary>
-/// The authentication and authorization settings of a node. Without tokens or client certificates every caller has full access, so the node then
-/// listens on loopback only.
+/// The authentication and authorization settings of a node. Without tokens or client certificates, the node listens on loopback only, and
+/// accepts its own user and root.
 /// </summary>
 internal sealed record AccessOptions
 {

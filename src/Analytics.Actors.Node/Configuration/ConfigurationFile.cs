@@ -80,6 +80,7 @@ internal static class ConfigurationFile
         var notes = new ConfigurationProblems(file);
         if (EmbedFiles(text, file, problems, notes) is not { } complete) return new PipelineReadResult(null, problems);
         var result = ChargingPipeline.Read(Encoding.UTF8.GetBytes(complete), file);
+        if (result.Configuration?.Warnings.Where(warning => warning.IsErrorInFile).ToList() is [_, ..] errors) return new PipelineReadResult(null, errors);
         return result.Configuration is { } pipeline && notes.Warnings.Count > 0
             ? new PipelineReadResult(pipeline with { Warnings = [.. pipeline.Warnings, .. notes.Warnings] }, [])
             : result;

@@ -87,6 +87,10 @@ internal static partial class Secrets
         return ListedPassword().Replace(text, $"$1={Masked}");
     }
 
+    /// <summary>Returns the passwords that <see cref="MaskInside"/> masks.</summary>
+    public static IEnumerable<string> PasswordsIn(string text) =>
+        UrlPassword().Matches(text).Concat(ListedPassword().Matches(text)).Select(match => match.Groups[2].Value.Trim('"', '\''));
+
     [GeneratedRegex(@"pass(?!ivat)|pas+w|pwd|secret|token|jaas|(?<!cors\.)credential|oauthbearer\.(config|extensions)|key\.pem"
         + @"|apikey|user\.info|api\.key|jwt\.(k|.*key)|notif.*\.url",
         RegexOptions.IgnoreCase)]
@@ -97,7 +101,7 @@ internal static partial class Secrets
     private static partial Regex PlainPath();
 
     // Matches up to the last @, because a password may contain that character.
-    [GeneratedRegex(@"^(\s*[A-Za-z][A-Za-z0-9+.-]*:/*[^:@/]*):.*@", RegexOptions.Singleline)]
+    [GeneratedRegex(@"^(\s*[A-Za-z][A-Za-z0-9+.-]*:/*[^:@/]*):(.*)@", RegexOptions.Singleline)]
     private static partial Regex UrlPassword();
 
     [GeneratedRegex(@"(pass\w*|pwd|secret|token)\s*=\s*(""[^""]*""?|'[^']*'?|[^;&]*)", RegexOptions.IgnoreCase)]

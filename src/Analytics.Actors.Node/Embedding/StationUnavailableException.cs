@@ -1,8 +1,7 @@
 namespace Analytics.Actors.Node.Embedding;
 
 /// <summary>
-/// A question to a station was refused: too many questions are open, the station's node is older than 0.10, the answer is too large, or the embedded node
-/// has stopped.
+/// A question to a station was refused: too many questions are open, the answer is too large, or the embedded node has stopped.
 /// </summary>
 /// <param name="message">The reason and the remedy.</param>
 public sealed class StationUnavailableException(string message) : Exception(message)

@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Pipeline.History;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Engine.Fetching;
@@ -43,7 +44,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
     /// <param name="predecessor">The row of this node's previous process, if there is one.</param>
     public async Task<RunningNode> RunAsync(DateTimeOffset startedAt, NodeRow? predecessor, CancellationToken cancellation)
     {
-        var (version, pipeline) = await versions.BeginAsync(dependencies.Pipeline, startedAt, context.Logger, cancellation).ConfigureAwait(false);
+        var (version, pipeline) = await versions.BeginAsync(dependencies.Pipeline, startedAt, cancellation).ConfigureAwait(false);
         context.UsePipeline(pipeline);
         // A cluster that has read its sources before has work to do, so a topic that has gone missing must not block its startup.
         var isRestart = (await dependencies.Store.UpdateSourcesAsync([], cancellation).ConfigureAwait(false)).Count > 0;
@@ -76,7 +77,12 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
             }
 
             await steps.AwaitOtherStoresAsync(connections, [.. TopicsToRead(pipeline).Select(topic => topic.Name)], predecessor).ConfigureAwait(false);
-            if (!isRestart) connections.Brokers.Start();
+            if (!isRestart)
+            {
+                await connections.Claims.RequireNoEarlierStoreAsync(pipeline.SourceTopics.Select(topic => topic.Name)).ConfigureAwait(false);
+                connections.Brokers.Start();
+            }
+
             // This node can become ready before any node consumes.
             if (!isRestart && !options.Roles.Shard)
             {
@@ -89,6 +95,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
             var node = Assemble(settings, kafka, outputs, pool, sources);
             var rollback = node.Admin.Deployments.Rollback;
             await rollback.ReviewCrashAsync(predecessor, startedAt, node.ConfigurationWatcher.CatchUpAsync, cancellation).ConfigureAwait(false);
+            if (!dependencies.AlignsShards) await new PipelineFileEdits(context, node).ApplyAsync(cancellation).ConfigureAwait(false);
             return Start(node, rollback);
         }
         catch
@@ -142,7 +149,12 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         node.Executors.Start();
         node.Watchdog.Start();
         node.Sources?.Opener.Start(node.Sources.Hub);
-        node.ConfigurationWatcher.Start(rollback.ReviewAsync);
+        node.ConfigurationWatcher.Start(async (version, cancellation) =>
+        {
+            await rollback.ReviewAsync(version, cancellation).ConfigureAwait(false);
+            var mayUpgrade = context.Pipeline.PrecedesUpgrade && !dependencies.AlignsShards;
+            if (mayUpgrade) await node.Admin.Configurations.CompleteUpgradeAsync(cancellation).ConfigureAwait(false);
+        });
         if (!dependencies.AlignsShards) connections.Membership.Extend(node.History);
         return node;
     }
@@ -268,6 +280,6 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
     private IReadOnlyList<SourceTopic> TopicsToRead(PipelineConfiguration pipeline) =>
         // Resharding aligns only the topics that all shards read. Keyed topics stay unread until it has finished.
         [.. pipeline.SourceTopics.Where(topic => !(dependencies.AlignsShards && topic.Keyed)).Select(
-            topic => new SourceTopic(topic.Name, topic.Start, topic.OutOfRange, topic.WarmMs)),
+            topic => new SourceTopic(topic.Name, topic.Start, topic.OutOfRange, WarmHistory.Of(pipeline, topic))),
         new SourceTopic(ShardSettings.ReplayTopicOf(options.Group), new StartPosition(StartKind.Earliest), options.InternalOutOfRange)];
 }

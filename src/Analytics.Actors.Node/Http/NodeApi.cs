@@ -5,7 +5,6 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Engine.Shards;
-using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Hosting.Loop;
@@ -37,7 +36,7 @@ internal static class NodeApi
     {
         var health = NodeHealth.Of(node);
         var cluster = new ClusterRoutes(routes, node, peers);
-        routes.MapGet("/health", (HttpRequest request) => HealthAsync(node, health, peers, request.HttpContext)).Needs(Right.Read)
+        routes.MapGet("/health", (HttpRequest request) => HealthAsync(node, health, peers, request.HttpContext)).ForMonitoring()
             .DisableRateLimiting();
         health.MapStatus(routes);
         ApiDocument.Map(routes, Root);

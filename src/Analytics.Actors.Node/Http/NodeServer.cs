@@ -99,7 +99,7 @@ internal sealed class NodeServer : IAsyncDisposable
         NodeApi.Map(api, node, peers);
         if (node.Options.Roles.Api) DashboardPage.Map(api);
         metrics = Build(node.Options.Metrics, new AccessGate(access with { Cors = null }, authorizer, access.IsMetricsOpen));
-        metrics.MapGet("/metrics", WriteMetricsAsync).Needs(Right.Read).DisableRateLimiting();
+        metrics.MapGet("/metrics", WriteMetricsAsync).ForMonitoring().DisableRateLimiting();
         try
         {
             host.ListeningAt = Address = await StartAsync(api, "http", node.Options.Http, cancellation).ConfigureAwait(false);
@@ -177,7 +177,7 @@ internal sealed class NodeServer : IAsyncDisposable
     }
 
     private static string Describe(AccessOptions access) => access.IsOpen
-        ? "no authentication, so every local user has read and write access"
+        ? "no tokens, so only the node's user and root have access"
         : string.Join(", ",
         [
             .. access.Tokens.Select(token => $"token {token.Name} ({AccessOptions.Name(token.Right)})"),

@@ -1,10 +1,13 @@
+using System.Text;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Storage.Sqlite;
 using Microsoft.Extensions.Logging;
 using Serilog;
 using Serilog.Core;
 using Serilog.Events;
 using Serilog.Extensions.Logging;
 using Serilog.Formatting;
+using Serilog.Sinks.File;
 
 namespace Analytics.Actors.Node.Logging;
 
@@ -29,7 +32,7 @@ internal static class LoggingSetup
             RequireWritable(file);
             serilog.WriteTo.File(
                 new JsonLineFormatter(), file,
-                fileSizeLimitBytes: options.FileBytesMax, rollOnFileSizeLimit: true, retainedFileCountLimit: options.FilesKept);
+                fileSizeLimitBytes: options.FileBytesMax, rollOnFileSizeLimit: true, retainedFileCountLimit: options.FilesKept, hooks: new PrivateLogFiles());
         }
 
         // Microsoft's filters prevent messages below the level from being built at all. AddSerilog would disable these filters.
@@ -57,6 +60,16 @@ internal static class LoggingSetup
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException)
         {
             throw new IOException($"log.file: value \"{file}\": must be a writable file: {exception.Message}", exception);
+        }
+    }
+
+    private sealed class PrivateLogFiles : FileLifecycleHooks
+    {
+        public override Stream OnFileOpened(string path, Stream underlyingStream, Encoding encoding)
+        {
+            // A device such as /dev/stdout keeps its mode.
+            if (underlyingStream.CanSeek && !path.StartsWith("/dev/", StringComparison.Ordinal)) PrivateFile.Restrict(path);
+            return underlyingStream;
         }
     }
 

@@ -108,7 +108,7 @@ internal sealed class NodeMetrics : IDisposable
             "Records and timers of a backlog that were applied without waiting for the results of a slow dependency.");
         warnings = meter.CreateCounter<long>("data_analysis_noticed_total", null,
             "Warnings about the timestamps, keys, values or ids of entries, by topic and reason: older-than-ttl, outdated, time-ahead, repeated-time, "
-                + "same-key, no-keys, null-key, no-series, beyond, other-unit, finer, partial, erased, tariff-positions, timestamp, unknown-time-zone, "
+                + "no-keys, null-key, no-series, beyond, other-unit, finer, partial, erased, tariff-positions, timestamp, unknown-time-zone, "
                 + "id-of-key, id-as-fraction, probable-counter, counter-glitch, counter-reset, counter-jump, stale-counter, late-session, unknown-device, "
                 + "and the warnings about OCPP chargers, such as wrong-clock and missing-stop.");
         skipped = meter.CreateCounter<long>("data_analysis_skipped_records_total", null,

@@ -4,6 +4,7 @@ using System.Text.RegularExpressions;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Node.Workers.Output;
 
 namespace Analytics.Actors.Node.Modules;
 
@@ -115,6 +116,9 @@ internal static partial class CodeFinder
     /// <exception cref="ModuleLoadException">The variable is not allowed or not set.</exception>
     public static string? FillIn(string? settings, CodeOptions options)
     {
+        // A module can also read the allowed variables itself.
+        foreach (var value in options.Variables.Select(Environment.GetEnvironmentVariable).OfType<string>())
+            SettingSecrets.Add(value, Secrets.PasswordsIn(value));
         if (settings?.Contains("${", StringComparison.Ordinal) != true) return settings;
         return Fill(JsonNode.Parse(settings), "settings")!.ToJsonString();
 

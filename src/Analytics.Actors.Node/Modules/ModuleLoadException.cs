@@ -1,9 +1,11 @@
 using System.Text.Json.Serialization;
+using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Node.Workers.Output;
 
 namespace Analytics.Actors.Node.Modules;
 
 /// <summary>The exception that is thrown when module code cannot be loaded. The message names the file and the reason.</summary>
-public sealed class ModuleLoadException(string message, Exception? inner = null) : Exception(message, inner)
+public sealed class ModuleLoadException(string message, Exception? inner = null) : Exception(SettingSecrets.Mask(message), SettingSecrets.Mask(inner))
 {
     internal LoadFault Fault { get; private init; } = new(ModuleKey.Code, message);
 
@@ -17,7 +19,10 @@ public sealed class ModuleLoadException(string message, Exception? inner = null)
 internal enum ModuleKey { Code, Files, Settings }
 
 /// <summary>The key that a user must correct, and the rule that its value breaks.</summary>
-internal sealed record LoadFault(ModuleKey Key, string Rule);
+internal sealed record LoadFault(ModuleKey Key, string Rule)
+{
+    public string Rule { get; init; } = SettingSecrets.Mask(Rule);
+}
 
 /// <summary>The reason why a module or batch handler cannot be loaded.</summary>
 /// <param name="Module">An empty name stands for the whole pipeline.</param>

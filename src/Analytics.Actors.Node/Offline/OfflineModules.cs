@@ -65,7 +65,7 @@ internal static class OfflineModules
         {
             var running = hasOwnTimeout ? module.CallAsync(call.Input, token).AsTask() : Task.Run(() => module.CallAsync(call.Input, token).AsTask(), token);
             var limitMs = hasOwnTimeout || Debugger.IsAttached ? Timeout.Infinite : (int)Math.Min(call.Module.CallTimeoutMs, int.MaxValue);
-            if (Task.WaitAny([running], limitMs, cancellation) >= 0) return CallOutcome.Of(running.GetAwaiter().GetResult());
+            if (Task.WaitAny([running], limitMs, cancellation) >= 0) return ModuleErrors.Outcome(running.GetAwaiter().GetResult());
             stop.Cancel();
             return TimedOut(call);
         }

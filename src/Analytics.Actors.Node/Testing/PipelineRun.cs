@@ -32,8 +32,7 @@ public sealed class PipelineRun
     private readonly List<JsonElement> deadLetters = [];
     private readonly PipelineConfiguration pipeline;
     private readonly HashSet<string> withoutCode = [];
-    private string? misuse;
-    private bool isStrict;
+    private readonly HashSet<CallFailure> expected = [];
 
     private PipelineRun(PipelineConfiguration pipeline) => this.pipeline = pipeline;
 
@@ -41,7 +40,8 @@ public sealed class PipelineRun
     public IReadOnlyList<JsonElement> DeadLetters => deadLetters;
 
     /// <summary>Processes all records and then advances virtual time by 60 seconds, so that the timers and deadlines in that period fire.</summary>
-    /// <remarks>A failed call throws no exception here. It is printed to standard error. See <see cref="EnsureSuccess"/>.</remarks>
+    /// <remarks>After a failed call, the queries throw <see cref="InvalidOperationException"/>, unless the test has expected the failure by calling
+    /// <see cref="FailuresOf"/> first. A query for a module that is not declared, or that has no code, throws <see cref="ArgumentException"/>.</remarks>
     /// <param name="pipelineFile">The path of the pipeline file. Module code that the pipeline references is loaded from the <c>modules</c> folder
     /// next to the file.</param>
     /// <param name="modules">Module instances to run. Each one replaces any other module of the same name.</param>
@@ -83,25 +83,22 @@ public sealed class PipelineRun
         return run;
     }
 
-    /// <summary>
-    /// Returns this run if it has no failed call and no dead letter, and if the pipeline declares the given modules. From then on, a query for a module
-    /// that is not declared throws <see cref="ArgumentException"/>. So does a query for the calls or the results of a module without code.
-    /// </summary>
+    /// <summary>Returns this run if it has no failed call and no dead letter.</summary>
     /// <exception cref="InvalidOperationException">Describes the first failure, and has the module's exception as its inner exception.</exception>
     public PipelineRun EnsureSuccess()
     {
-        if (misuse is not null) throw new InvalidOperationException(misuse);
         if (failures is [var failure, ..]) throw new InvalidOperationException(failure.ToString(), failure.Exception);
         if (deadLetters is [var deadLetter, ..]) throw new InvalidOperationException($"The run has a dead letter: {deadLetter}");
-        isStrict = true;
         return this;
     }
 
-    /// <summary>Returns the failed calls of the module and of its batch handler, in call order.</summary>
+    /// <summary>Returns the failed calls of the module and of its batch handler, in call order, and marks them as expected.</summary>
     public IReadOnlyList<CallFailure> FailuresOf(string module)
     {
         CheckName(module);
-        return failures.FindAll(failure => failure.Module == module || failure.Module == HandlerModule.NameFor(module));
+        var found = failures.FindAll(failure => failure.Module == module || failure.Module == HandlerModule.NameFor(module));
+        expected.UnionWith(found);
+        return found;
     }
 
     /// <summary>Returns the inputs that the module was called with, in call order.</summary>
@@ -125,31 +122,32 @@ public sealed class PipelineRun
     /// </summary>
     public JsonElement? StateOf(string module, string station)
     {
-        CheckName(module);
+        CheckQuery(module);
         return states.TryGetValue((module, station), out var state) && state.GetPropertyCount() > 0 ? state : null;
     }
 
     private List<T> Select<T>(IEnumerable<(string Module, T Value)> entries, string module)
     {
-        CheckName(module);
+        CheckQuery(module);
         var found = entries.Where(entry => entry.Module == module).Select(entry => entry.Value).ToList();
         // The records can supply the outcomes of a module without code.
-        if (found.Count == 0 && withoutCode.Contains(module)) ReportMisuse(module, $"Module {module} has no code in this run. Pass it to OfAsync");
+        if (found.Count == 0 && withoutCode.Contains(module))
+            throw new ArgumentException($"Module {module} has no code in this run. Pass it to OfAsync", nameof(module));
         return found;
     }
 
     private void CheckName(string module)
     {
         var names = pipeline.Modules.Keys.Concat(pipeline.Handlers.Select(handler => handler.Name)).ToList();
-        if (!names.Contains(module)) ReportMisuse(module, $"The pipeline does not declare \"{module}\"{NearestName.Suggest(module, names)}");
+        if (!names.Contains(module))
+            throw new ArgumentException($"The pipeline does not declare \"{module}\"{NearestName.Suggest(module, names)}", nameof(module));
     }
 
-    // A misspelled or forgotten module gives an empty list, with which a test can pass. Existing tests may rely on that, so it is an error only on request.
-    private void ReportMisuse(string module, string problem)
+    private void CheckQuery(string module)
     {
-        if (isStrict) throw new ArgumentException(problem, nameof(module));
-        misuse ??= problem;
-        Console.Error.WriteLine($"Warning: {problem}");
+        CheckName(module);
+        if (failures.Find(failure => !expected.Contains(failure)) is { } unexpected)
+            throw new InvalidOperationException($"{unexpected}\nIf the test expects this failure, call FailuresOf first.", unexpected.Exception);
     }
 
     private void Process(Dictionary<string, IModule> modules, string records)
@@ -198,7 +196,6 @@ public sealed class PipelineRun
             run.exceptions.TryRemove(call.Input, out var exception);
             if (outcome is not { IsSuccess: false } failed || AttemptPolicy.IsRetried(call.Module, call.Id.Attempt, failed)) return outcome;
             run.failures.Add(new CallFailure(call.Module.Name, call.Input.Station, failed.Reason, exception));
-            Console.Error.WriteLine(run.failures[^1]);
             return outcome;
         }
 

@@ -6,6 +6,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Windows.Validation;
 using Analytics.Actors.Engine.Outputs;
+using Analytics.Actors.Engine.Stations;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Node.Texts;
 using Analytics.Actors.Node.Workers;
@@ -72,6 +73,8 @@ internal sealed class TraceObserver(
             Print("no-upload", ("module", call.Module.HandlerOf), ("batch", call.Input.Station), ("reason", outcome.Reason));
         else if (outcome is { Kind: CallOutcomeKind.Nothing, Reason.Length: > 0 })
             Print("nothing", ("module", call.Module.Name), ("station", call.Input.Station), ("reason", outcome.Reason));
+        if (!outcome.IsSuccess && !AttemptPolicy.IsRetried(call.Module, call.Id.Attempt, outcome))
+            Print("failed", ("module", call.Module.HandlerOf ?? call.Module.Name), ("station", call.Input.Station), ("reason", outcome.Reason));
         NoteHandled(call, outcome);
         return outcome;
     }

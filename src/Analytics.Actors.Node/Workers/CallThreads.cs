@@ -178,7 +178,7 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
             if (call.Trace() is { } activity) Activity.Current = activity;
             var result = module.CallAsync(call.Call.Input, cancellation);
             CrashPoint.Reached(CrashPoint.ModuleRunning);
-            outcome = CallOutcome.Of(await result.ConfigureAwait(false));
+            outcome = ModuleErrors.Outcome(await result.ConfigureAwait(false));
             if (source?.IsShared(module) == false) outcome = Inconclusive(outcome);
         }
         catch (Exception failure)

@@ -1,4 +1,5 @@
 using System.Text;
+using Analytics.Actors.Node.Workers.Output;
 
 namespace Analytics.Actors.Node.Workers;
 
@@ -20,7 +21,7 @@ internal sealed record ConversionLoss(string Id, string Text)
     /// <param name="payload">Three lines: the kind, the place and the description.</param>
     public static ConversionLoss Parse(string module, byte[] payload)
     {
-        var lines = Encoding.UTF8.GetString(payload).Split('\n', 3);
+        var lines = SettingSecrets.Mask(Encoding.UTF8.GetString(payload)).Split('\n', 3);
         return new ConversionLoss(string.Join(' ', [module, .. lines[..^1]]), $"{Prefix}{module}: {lines[^1]}.");
     }
 }

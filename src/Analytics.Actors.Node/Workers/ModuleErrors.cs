@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Node.Workers.Output;
 
 namespace Analytics.Actors.Node.Workers;
 
@@ -11,11 +12,17 @@ internal static class ModuleErrors
     public static CallOutcome Outcome(Exception failure, IModule? code = null) =>
         new(CallOutcomeKind.Error, default, Describe(failure)) { IsUnloadable = code is IUnloadableModule };
 
+    public static CallOutcome Outcome(ModuleResult result)
+    {
+        var outcome = CallOutcome.Of(result);
+        return outcome.Reason.Length == 0 ? outcome : outcome with { Reason = SettingSecrets.Mask(outcome.Reason) };
+    }
+
     /// <summary>Describes the exception and its inner exceptions.</summary>
     public static string Describe(Exception failure) => failure switch
     {
         AggregateException { InnerExceptions: [var inner] } => Describe(inner),
-        ModuleCallException callError => callError.Message,
+        ModuleCallException callError => SettingSecrets.Mask(callError.Message),
         _ => $"{Line(failure)}{CausesOf(failure)}",
     };
 
@@ -30,7 +37,7 @@ internal static class ModuleErrors
         for (var next = failure; next is not null; next = next.InnerException) yield return next;
     }
 
-    private static string Line(Exception failure) => $"{failure.GetType().Name}: {failure.Message}{Place(failure)}";
+    private static string Line(Exception failure) => $"{failure.GetType().Name}: {SettingSecrets.Mask(failure.Message)}{Place(failure)}";
 
     // Returns the innermost source line in the user's code, or an empty string if there are no symbols.
     private static string Place(Exception failure)

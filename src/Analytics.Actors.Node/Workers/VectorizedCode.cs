@@ -50,7 +50,7 @@ internal static class VectorizedCode
             var (result, failure) = outcomes.Find(input.Station);
             if (failure is null) scope?.Returned(result);
             else scope?.Raised(failure);
-            return failure is null ? CallOutcome.Of(result with { Version = version }) : ModuleErrors.Outcome(failure, module);
+            return failure is null ? ModuleErrors.Outcome(result with { Version = version }) : ModuleErrors.Outcome(failure, module);
         });
     }
 
@@ -65,7 +65,7 @@ internal static class VectorizedCode
             cancellation.ThrowIfCancellationRequested();
             try
             {
-                outcomes[index] = CallOutcome.Of(await module.CallAsync(inputs[index], cancellation).ConfigureAwait(false));
+                outcomes[index] = ModuleErrors.Outcome(await module.CallAsync(inputs[index], cancellation).ConfigureAwait(false));
             }
             catch (Exception failure)
             {

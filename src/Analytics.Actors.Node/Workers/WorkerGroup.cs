@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Workers.Healing;
+using Analytics.Actors.Node.Workers.Output;
 
 namespace Analytics.Actors.Node.Workers;
 
@@ -423,10 +424,10 @@ internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsy
 
     private CallOutcome OutcomeOf(in WorkerMessage message, WorkerSlot slot) => message.Kind == WorkerReply.Error
         ? new CallOutcome(CallOutcomeKind.Error, default, log.Raised(message.Payload))
-        : CallOutcome.Of(message.ToResult() with { Version = slot.Version });
+        : ModuleErrors.Outcome(message.ToResult() with { Version = slot.Version });
 
     private void Fail(WorkerCall call, string reason) =>
-        call.End(new CallOutcome(CallOutcomeKind.Error, default, reason), call.Elapsed(time));
+        call.End(new CallOutcome(CallOutcomeKind.Error, default, SettingSecrets.Mask(reason)), call.Elapsed(time));
 
     private WorkerCall? Take(WorkerSlot slot, uint number)
     {
@@ -560,7 +561,7 @@ internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsy
         // Probes have pauses of their own.
         if (failure is { } reason && Since(pausedAt) < Pause && !isProbed && !HasHarmlessCalls)
         {
-            if (slots.Count == 0) EndQueued(new CallOutcome(CallOutcomeKind.Error, default, reason) { IsUnloadable = isLoadFailure });
+            if (slots.Count == 0) EndQueued(new CallOutcome(CallOutcomeKind.Error, default, SettingSecrets.Mask(reason)) { IsUnloadable = isLoadFailure });
         }
         else if (slots.Count == 0 || suspects.Count > 0 || Since(behindSince ??= time.GetTimestamp()) >= GrowAfter) Begin();
     }

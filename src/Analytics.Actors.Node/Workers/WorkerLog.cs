@@ -1,5 +1,6 @@
 using System.Text;
 using Analytics.Actors.Node.LogEvents;
+using Analytics.Actors.Node.Workers.Output;
 using Microsoft.Extensions.Logging;
 
 namespace Analytics.Actors.Node.Workers;
@@ -96,7 +97,7 @@ internal sealed class WorkerLog(string module, ILogger logger, Action<string> wa
     /// <summary>Returns the first line of an error for the caller. The traceback is logged once per rate-limit period.</summary>
     public string Raised(byte[] payload)
     {
-        var text = Encoding.UTF8.GetString(payload);
+        var text = SettingSecrets.Mask(Encoding.UTF8.GetString(payload));
         var end = text.IndexOf('\n', StringComparison.Ordinal);
         if (end < 0) return text;
         var line = text[..end];
@@ -107,12 +108,12 @@ internal sealed class WorkerLog(string module, ILogger logger, Action<string> wa
     /// <summary>Logs the details of each kind of error once per rate-limit period.</summary>
     public void Raised(string kind, Func<string> details)
     {
-        if (IsNew(kind)) logger.ModuleRaised(module, details());
+        if (IsNew(kind)) logger.ModuleRaised(module, SettingSecrets.Mask(details()));
     }
 
     public void Died(int process, string how, int running)
     {
-        FirstDeath ??= how;
+        FirstDeath ??= SettingSecrets.Mask(how);
         Note("died", true,
             $"Worker process {process} of module {module} died."
             + (running == 0 ? "" : running == 1 ? " Its running call is retried." : $" Its {running} running calls are retried.")
@@ -146,7 +147,7 @@ internal sealed class WorkerLog(string module, ILogger logger, Action<string> wa
             + $"Cause: {Raised(payload)}");
 
     public void Unavailable(string reason, TimeSpan pause) =>
-        warn($"Module {module} is not running; retrying in {pause.TotalSeconds:0} s. Cause: {reason}");
+        warn($"Module {module} is not running; retrying in {pause.TotalSeconds:0} s. Cause: {SettingSecrets.Mask(reason)}");
 
     public void Forked(int process) =>
         Note("forks", false,
@@ -161,6 +162,7 @@ internal sealed class WorkerLog(string module, ILogger logger, Action<string> wa
             if (lines > MaxLines) return;
         }
 
+        line = SettingSecrets.Mask(line);
         if (station is null) logger.ModuleOutput(module, process, line);
         else logger.ModuleOutputOfStation(module, station, line);
         Note("prints", null, $"Module {module} prints output. Read it with \"analytics log tail\" (event ModuleOutput).");
@@ -170,6 +172,7 @@ internal sealed class WorkerLog(string module, ILogger logger, Action<string> wa
     /// because the log has the information.</param>
     private void Note(string kind, bool? isWarning, string text)
     {
+        text = SettingSecrets.Mask(text);
         bool isFirst;
         lock (gate)
         {

@@ -109,9 +109,6 @@ internal static class BrokerQueries
     {
         DeleteRules(session, StoreNumbering.RulePrefix);
         WriteRules(session, numbering.ToRules());
-        session.Add(
-            "INSERT INTO schema_version (version, name, applied_by) VALUES ($1, 'switched brokers', $2) ON CONFLICT (version) DO NOTHING",
-            Migrations.SwitchedBrokers, Migrations.Binary);
     }
 
     private static async ValueTask<string?> ReadRuleAsync(StoreSession session, string name) =>
@@ -120,7 +117,7 @@ internal static class BrokerQueries
     private static void DeleteRules(StoreSession session, string prefix) =>
         session.Add("DELETE FROM routing_rule WHERE name >= $1 AND name < $2", prefix, prefix + '\u007f');
 
-    private static void WriteRules(StoreSession session, IEnumerable<RoutingRule> rules)
+    public static void WriteRules(StoreSession session, IEnumerable<RoutingRule> rules)
     {
         var upsert = session.Each("INSERT INTO routing_rule (name, rule) VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET rule = excluded.rule");
         foreach (var rule in rules) upsert.Add(rule.Name, rule.Rule);

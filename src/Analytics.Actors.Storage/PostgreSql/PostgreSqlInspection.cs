@@ -27,7 +27,7 @@ internal sealed record PostgreSqlInspection(long NowMs, (string Group, int Shard
         if (version == 0) return new PostgreSqlInspection(server.NowMs, null, []);
         var pins = await session.ReadAsync("SELECT consumer_group, shard_count FROM store", row => (row.Text(0), (int)row.Integer(1))).ConfigureAwait(false);
         // The nodes of an older schema cannot be in one cluster with this release.
-        var nodes = version < Migrations.OldestPeer ? [] : await NodeQueries.ReadAsync(session).ConfigureAwait(false);
+        var nodes = version < Migrations.CurrentNodeRows ? [] : await NodeQueries.ReadAsync(session).ConfigureAwait(false);
         return new PostgreSqlInspection(server.NowMs, pins.Count == 0 ? null : pins[0], nodes);
     }
 }

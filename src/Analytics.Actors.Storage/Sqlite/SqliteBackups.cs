@@ -12,6 +12,7 @@ internal static class SqliteBackups
     {
         using var session = SqliteSession.Open(path, options, readOnly: false, creates: false);
         await AdminQueries.RequireStoreAsync(session).ConfigureAwait(false);
+        PrivateFile.PrepareDatabase(copy);
         session.Add("VACUUM INTO $1", copy);
         await BackedUpJournal.AddAsync(copy, options).ConfigureAwait(false);
         return true;
@@ -55,6 +56,7 @@ internal static class SqliteBackups
     private static void Replace(string path, string copy)
     {
         foreach (var ending in (string[])["-wal", "-shm"]) File.Delete(path + ending);
+        PrivateFile.Restrict(copy);
         File.Move(copy, path, overwrite: true);
     }
 }

@@ -27,6 +27,7 @@ internal sealed class SqliteSession : StoreSession, IDisposable
     public static SqliteSession Open(string path, SqliteStoreOptions options, bool readOnly, bool exclusive = false, bool creates = true)
     {
         SqliteNative.EnsureLoaded();
+        if (creates) PrivateFile.PrepareDatabase(path);
         var text = new SqliteConnectionStringBuilder
         {
             DataSource = path,

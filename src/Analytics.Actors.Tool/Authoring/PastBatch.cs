@@ -2,7 +2,6 @@ using System.Globalization;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Engine.Positions;
 using Analytics.Actors.Engine.Routing;
@@ -49,8 +48,7 @@ internal sealed record PastBatch(string Id, long TimeMs)
                 throw Refused(
                     id, "This id ends in a node's call counter, so only its upload has its time, and the batch handler has replaced that upload.");
             var outputs = await log.RangesAsync([module.OutputTopic], cancellation).ConfigureAwait(false);
-            using var uploads = KafkaLog.Reader(
-                target, outputs.Count == 0 ? [] : [outputs[Murmur2.Partition(id, outputs.Count)]], cancellation);
+            using var uploads = KafkaLog.Reader(target, outputs, cancellation);
             return uploads.TakeAll().Where(fetched => fetched.Header(Engine.Outputs.Header.Batch) == id)
                 .Select(fetched => RecomputedUpload.Read(fetched.Record.Value.Span)).FirstOrDefault() is { } upload
                 ? new PastBatch(id, upload.TimeMs) { IsFoundByTime = true }

@@ -1,6 +1,7 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Pipeline.History;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Node.Configuration;
@@ -57,6 +58,9 @@ internal sealed class PastInput(
         if (isClosed) return PastCalls.Skipped;
         var isWanted = call.Module.Name == module.Name;
         if (isWanted) Note(call.Input);
+        // The dependencies of other stations do not run, so only their calls show these stations.
+        var isOtherStation = station is not null && call.Input.Station != station;
+        if (batch is null && isOtherStation && stations.Count < StationsMax) stations.Add(call.Input.Station);
         return trace is not null && manualModules.Contains(call.Module.Name) ? trace.OnCall(runner, call)
             : isWanted && !calls.IsCalledInLeadIn(module.Name) ? PastCalls.Skipped
             : calls.Run(call);
@@ -72,7 +76,7 @@ internal sealed class PastInput(
         if (outcome.Station != station) return;
         // The outcome belongs to the station's latest call, which may have served several batches.
         if (outcome.Attempt > 0)
-            Found(latest!, outcome.HasWindowStartMs ? KafkaLeadIn.BatchSpanMs(module) + module.Batch.RetentionMs : null);
+            Found(latest!, outcome.HasWindowStartMs ? LeadIn.BatchSpanMs(module) + module.Batch.RetentionMs : null);
         else whyNotCalled = outcome.Reason;
     }
 

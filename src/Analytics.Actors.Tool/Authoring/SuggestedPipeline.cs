@@ -37,10 +37,8 @@ internal sealed class SuggestedPipeline
 
     public IdCase IdCase => Enum.TryParse<IdCase>(root["stationIdCase"]?.ToString(), ignoreCase: true, out var idCase) ? idCase : IdCase.Sensitive;
 
-    /// <summary>The time zone on which the file's content relies. Null if the file has neither a time zone nor topics.</summary>
-    public LocalClock? Zone => root[ZoneKey.Name] is { } given && LocalClock.TryParse(given.ToString(), out var zone) ? zone
-        : topics.Count > 0 ? PipelineReader.DefaultTimeZone
-        : null;
+    /// <summary>The time zone on which the file's content relies. Null if the file has none.</summary>
+    public LocalClock? Zone => root[ZoneKey.Name] is { } given && LocalClock.TryParse(given.ToString(), out var zone) ? zone : null;
 
     /// <summary>
     /// Adds the declarations and returns the report. The file stays unchanged if it has them already, or if they conflict with its content.
@@ -176,13 +174,7 @@ internal sealed class SuggestedPipeline
         if (optionZone is not null)
             return $"Set \"timeZone\" to \"{optionZone.Text}\", as --time-zone specifies."
                 + (Zone is { } old && old != optionZone ? $" It was \"{old.Text}\"." : "");
-        if (Zone is { } kept)
-        {
-            return root.ContainsKey(ZoneKey.Name)
-                ? $"Kept the \"timeZone\" of the file, \"{kept.Text}\".{DescribeConflict(kept, sampleZone)}"
-                : $"The file has no \"timeZone\", so its topics use the default \"{kept.Text}\"."
-                    + $"{DescribeConflict(kept, sampleZone)} {Advice}";
-        }
+        if (Zone is { } kept) return $"Kept the \"timeZone\" of the file, \"{kept.Text}\".{DescribeConflict(kept, sampleZone)}";
 
         return sampleZone is null
             ? $"Set \"timeZone\" to \"+00:00\", because the sample shows no local time zone. Modules get their times in this zone. {Advice}"

@@ -31,9 +31,7 @@ internal static class NodeChecks
         if (holder is null) return CheckLine.Ok(Check, $"No running node has the id \"{options.NodeId}\".");
         if (holder.Report.Machine == TransportSetup.MachineOf(options))
             return CheckLine.Ok(Check, $"The node \"{options.NodeId}\" is already running on this machine.");
-        // A node of release 0.9 does not report its machine, so it may be the one that this machine is about to replace.
-        var result = holder.Report.Machine.Length == 0 ? CheckResult.Warning : CheckResult.Failed;
-        return new CheckLine(Check, result, NodeIdCheck.DescribeHolder(holder));
+        return CheckLine.Failed(Check, NodeIdCheck.DescribeHolder(holder));
     }
 
     private static CheckLine Describe(ProbedPeer peer) => peer.Status.IsOpen

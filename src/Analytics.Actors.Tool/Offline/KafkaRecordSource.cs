@@ -1,6 +1,7 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Pipeline.History;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Engine.Routing;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Pipeline.History;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Workers;
@@ -32,7 +33,7 @@ internal static class Recomputation
             var calls = new PastCalls(request.Pipeline, modules.ByName, stateful, request.Station, cancellation)
             {
                 // A window batch that ends in the range needs the outcomes of its whole window.
-                FromMs = request.SinceMs - KafkaLeadIn.BatchSpanMs(request.Module), UntilMs = request.UntilMs,
+                FromMs = request.SinceMs - LeadIn.BatchSpanMs(request.Module), UntilMs = request.UntilMs,
             };
             var records = await source.OpenAsync(request.Pipeline, request.SinceMs, request.UntilMs, stateful, cancellation)
                 .ConfigureAwait(false);

@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Pipeline.History;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Routing;
@@ -64,7 +65,7 @@ internal sealed class RecomputePublisher(KafkaTarget target, RecomputeRequest re
     public async Task<RecomputePlan> PlanAsync(RecomputeSpool<SpooledUpload> uploads, CancellationToken cancellation)
     {
         var module = request.Module;
-        var fromMs = request.SinceMs - ClockMarginMs - KafkaLeadIn.BatchSpanMs(
+        var fromMs = request.SinceMs - ClockMarginMs - LeadIn.BatchSpanMs(
             module) - module.Batch.RetentionMs - (module.Span?.CorrectionMs ?? 0);
         using var log = new KafkaLog(target);
         List<OffsetRange> ranges = [];
@@ -135,7 +136,7 @@ internal sealed class RecomputePublisher(KafkaTarget target, RecomputeRequest re
             }
 
             var key = Encoding.UTF8.GetBytes(upload.Key);
-            var partition = Murmur2.Partition(key, partitions);
+            var partition = upload.BatchId is { } batchId ? Placement.OfBatch(batchId, partitions) : Murmur2.Partition(key, partitions);
             sequences[partition]++;
             var mark = handler is null ? null : $"{PayloadMark.Of(upload, revision)}";
             var headers = HeadersOf(spooled, upload, new Origin(writer, new ShardId(0), partition, sequences[partition]), revision, mark);

@@ -163,7 +163,7 @@ internal sealed record SuggestedTopic(
         }
 
         var text = $$"""
-            { "topics": {
+            { "timeZone": "Z", "topics": {
             {{declarations}} },
               "modules": {{modules.Inline()}} }
             """;

@@ -32,7 +32,7 @@ from typing import Annotated, Any, Dict, List, Optional, TypedDict, Union
 from .rehearsal import is_rehearsal
 
 __all__ = ["DataQuality", "ModuleInput", "NoResult", "Outcome", "State", "StationResult", "is_rehearsal", "traceparent"]
-__version__ = "0.10.0"
+__version__ = "0.11.0"
 
 #: The private state of one station: a dict that the module changes in place. The node saves it when the call returns, and never uploads it.
 #: A parameter ``state`` that has a default value receives the state only if it has this annotation.
@@ -86,7 +86,9 @@ class DataQuality(TypedDict):
     age_seconds: Dict[str, float]
     #: The number of periods without a measured value, for each grid and each padded window.
     filled_periods: Dict[str, int]
-    #: Outputs of modules that gave no result for this record, so that the data are of an earlier one.
+    #: For each grid with filled periods, the ranges [start, end) of their indexes. The key is absent if no grid has any.
+    filled_ranges: Dict[str, List[List[int]]]
+    #: In a call on request, the outputs of dependencies whose latest call has no result.
     stale_topics: List[str]
     #: Members whose value another topic changed.
     overwritten: List[str]

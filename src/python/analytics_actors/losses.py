@@ -1,6 +1,7 @@
 """Finds the information that a result or a private state loses on its way to JSON.
 
 A result loses information if its reader cannot recover a value or a label. A state also loses its types, because the same code reads it again.
+A loss that would change a number or detach it from its label fails the call. The others are warnings.
 """
 
 from __future__ import annotations
@@ -27,13 +28,20 @@ PLACES_MAX = 10
 
 KEY_LENGTH_MAX = 60
 
+#: The kinds of losses that a result must not have. A state must have none.
+FATAL = frozenset({"index", "key"})
+
 _DIGIT = re.compile(r"\d")
 _EXACT = frozenset({str, int, bool, type(None)})
 _SCALARS = _EXACT | {float}
 
 
 class ConversionWarning(UserWarning):
-    """A result or a private state loses information when it is converted to JSON."""
+    """A result loses information when it is converted to JSON."""
+
+
+class LossError(ValueError):
+    """The result or the state cannot be saved as it is."""
 
 
 class Loss(NamedTuple):
@@ -83,19 +91,19 @@ def has_infinity(array: Any) -> bool:
 
 
 def check(value: Any, subject: str, is_finite: bool, convert: Callable[[Any], Any], name_of: Callable[[Any], str]) -> None:
-    """Report the losses of a "result" or a "state" that has been encoded.
+    """Report the losses of a "result" or a "state" that has been encoded, or raise LossError.
 
     :param is_finite: True if the encoder has met no float that is NaN or infinite.
     :param convert: Returns what the encoder writes for a value of another type.
     :param name_of: Returns the field name for a key.
     """
-    report = _report.get()
-    if report is None or (is_finite and type(value) is dict and _is_plain(value, 0)):
+    if is_finite and type(value) is dict and _is_plain(value, 0):
         return
     search = _Search(subject, _SCALARS if is_finite else _EXACT, convert, name_of)
     search.visit(value, ())
-    for loss in search.found.values():
-        report(loss)
+    if report := _report.get():
+        for loss in search.found.values():
+            report(loss)
 
 
 # Every call pays for this test, so it builds no paths.
@@ -129,7 +137,7 @@ class _Search:
             return
         if self._is_state and self._changes_type(value):
             name = type(value).__name__
-            self._add(name, path, f"has the type {name}, but the next call receives only its JSON form. Store dicts, lists, strings and numbers")
+            self._add(name, path, f"has the type {name}, but the next call would receive only its JSON form. Store dicts, lists, strings and numbers")
         elif isinstance(value, float):
             self._visit_number(value, path)
         elif isinstance(value, dict):
@@ -167,7 +175,7 @@ class _Search:
         for key in keys:
             name = str(key) if type(key) in (str, int) else self._name_of(key)
             if self._is_state and (not isinstance(key, str) or isinstance(key, enum.Enum)):
-                return f"has the key {_show(key)}, but the next call receives the string {_show(name)}. Use str(key) to write and to read"
+                return f"has the key {_show(key)}, but the next call would receive the string {_show(name)}. Use str(key) to write and to read"
             if name in named:
                 return f"has the keys {_show(named[name])} and {_show(key)}, which become one field. Use distinct strings as keys"
             if name == "null" and isinstance(key, float) and math.isinf(key):
@@ -206,11 +214,14 @@ class _Search:
 
     def _add(self, kind: str, path: Path, problem: str) -> None:
         # Apart from the fields of a result, a key with a digit is usually data, such as an id or a time.
-        named = 0 if self._is_state else 1
-        place = ".".join(_show(key) if isinstance(key, str) and (depth < named or not _DIGIT.search(key)) else "*" for depth, key in enumerate(path))
-        if (kind, place) not in self.found:
-            where = "".join("[...]" if key is ... else f"[{_show(key)}]" for key in path)
-            self.found[kind, place] = Loss(f"{self._subject} {kind}", place, f"{'' if path else 'the '}{self._subject}{where} {problem}")
+        place = ".".join(_show(key) if isinstance(key, str) and (depth == 0 or not _DIGIT.search(key)) else "*" for depth, key in enumerate(path))
+        if (kind, place) in self.found:
+            return
+        where = "".join("[...]" if key is ... else f"[{_show(key)}]" for key in path)
+        text = f"{'' if path else 'the '}{self._subject}{where} {problem}"
+        if self._is_state or kind in FATAL:
+            raise LossError(text)
+        self.found[kind, place] = Loss(f"{self._subject} {kind}", place, text)
 
 
 def _show(key: Any) -> str:

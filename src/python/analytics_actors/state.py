@@ -8,6 +8,7 @@ import typing
 from typing import Any, Callable, Dict, NamedTuple
 
 from . import State
+from .losses import LossError
 from .results import to_json
 from .signatures import evaluate, unevaluated
 
@@ -62,9 +63,11 @@ def attach_state(returned: Any, state: Dict[str, Any], stored: bytes, bytes_max:
 
 
 def encode_state(state: Dict[str, Any]) -> bytes:
-    """Return the state as JSON. Its values are converted like those of a result."""
+    """Return the state as JSON, from which the next call reads an equal state."""
     try:
         return to_json(state, "state") or EMPTY
+    except LossError as loss:
+        raise StateError(f"cannot save the state: {loss}") from None
     except (TypeError, ValueError, RecursionError) as wrong:
         cause = str(wrong).replace("the module's result", "the state").replace("the result", "the state")
-        raise StateError(f"cannot save the state: {cause}. Store only values that a result can contain") from None
+        raise StateError(f"cannot save the state: {cause}. Store dicts, lists, strings and numbers") from None

@@ -5,7 +5,6 @@ The windows are made by the program ``analytics``, as a node makes them. ``analy
 
 from __future__ import annotations
 
-import contextlib
 import inspect
 import json
 import os
@@ -70,19 +69,26 @@ class Run:
         """The calls of a module that returned ``NoResult``: (station_id, reason)."""
         return [(effect["station"], effect["reason"]) for effect in self.effects if effect["event"] == "nothing" and effect["module"] == module]
 
+    def failures(self, module: str) -> List[Tuple[str, str]]:
+        """The calls of a module that failed after their retries: (station_id, reason). A batch handler has the batch id in place of the station."""
+        return [(effect["station"], effect["reason"]) for effect in self.effects if effect["event"] == "failed" and effect["module"] == module]
+
     @property
     def dead_letters(self) -> List[Dict[str, Any]]:
         """What could not be used, with the reason."""
         return [effect for effect in self.effects if effect["event"] == "dead-letter"]
 
 
-def run(records: Records, pipeline: Union[str, "os.PathLike[str]"] = "cluster-config/pipeline.json", topic: Optional[str] = None) -> Run:
-    """Runs records through a pipeline.
+def run(
+    records: Records, pipeline: Union[str, "os.PathLike[str]"] = "cluster-config/pipeline.json", topic: Optional[str] = None, expect_failures: bool = False
+) -> Run:
+    """Runs records through a pipeline. Raises ``AssertionError`` if a call fails after its retries.
 
     :param records: a file as ``analytics records``, ``kcat -J`` and others write it; or dicts: ``{"topic", "value"}``, and where it matters
         ``"timestamp"`` (ms since 1970), ``"partition"`` and ``"offset"``; or the values alone.
     :param pipeline: the pipeline file; its modules run too, from the folder ``modules`` beside it.
     :param topic: that of values; by default the one of the pipeline that fits them.
+    :param expect_failures: return the run although calls have failed. ``Run.failures`` lists them.
     """
     command = [*program.command(Path(pipeline)), "trace", "--pipeline", os.fspath(pipeline), "--advance", f"{SETTLE_MS}ms"]
     command += ["--topic", topic] if topic else []
@@ -98,7 +104,13 @@ def run(records: Records, pipeline: Union[str, "os.PathLike[str]"] = "cluster-co
     for line in done.stderr.splitlines():
         if line.startswith(_LOSS_PREFIX):
             warnings.warn(line, ConversionWarning, stacklevel=2)
-    return Run([json.loads(line) for line in done.stdout.splitlines()])
+    effects = [json.loads(line) for line in done.stdout.splitlines()]
+    failed = next((effect for effect in effects if effect["event"] == "failed"), None)
+    if failed and not expect_failures:
+        raise AssertionError(
+            f"Module {failed['module']} failed for {failed['station']}: {failed['reason']}\nIf the test expects failures, pass expect_failures=True."
+        )
+    return Run(effects)
 
 
 def call(function: Callable[..., Any], station_id: str, module_input: Mapping[str, Any], state: Dict[str, Any], **keywords: Any) -> Any:
@@ -140,8 +152,8 @@ def call_vectorized(
 
 
 def _check_result(returned: Any) -> None:
-    """Issue the warnings of the conversion. The test receives the return value itself, even if that is not a valid result."""
-    with contextlib.suppress(TypeError, ValueError, RecursionError):
+    """Raise what a node would report as a failed call, and issue the warnings of the conversion."""
+    if not isinstance(returned, BaseException):
         to_reply(returned)
 
 

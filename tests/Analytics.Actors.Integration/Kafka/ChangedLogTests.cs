@@ -62,7 +62,7 @@ public sealed class ChangedLogTests(SharedKafka kafka)
             async () => await node.GetAsync("health") is { } health && health.GetProperty("status").GetString() == "degraded"
                 && health.GetProperty("problems").ToString().Contains("trimmed", StringComparison.Ordinal),
             Limit, () => $"the node says what is trimmed; {cluster.State()}");
-        await node.PostAsync("api/v1/positions", $$"""{"topic": "{{Cluster.Feed}}", "to": "earliest", "by": "the test"}""");
+        await node.PostAsync("api/v1/positions", $$"""{"topic": "{{Cluster.Feed}}", "partition": "all", "to": "earliest", "by": "the test"}""");
         // The last record sent during the downtime still exists. Whether other records are read again depends on the operator's choice.
         await Wait.UntilAsync(() => records.Uploaded().Contains(away[^1]), Limit, cluster.State);
         records.Uploaded().ShouldNotContain(away[0]);

@@ -34,7 +34,7 @@ public sealed class TransactionTests(SharedKafka kafka)
         await records.WaitUploadedAsync(sent);
         await records.SendTogetherAsync(false, 0, 1, 2, 3);
         await ReadToTheEndAsync(cluster, node);
-        await node.PostAsync("api/v1/positions", $$"""{"topic": "{{Cluster.Feed}}", "to": "{{DateTimeOffset.UtcNow.AddMinutes(1):O}}", "by": "the test"}""");
+        await node.PostAsync("api/v1/positions", $$"""{"topic": "{{Cluster.Feed}}", "partition": "all", "to": "{{DateTimeOffset.UtcNow.AddMinutes(1):O}}", "by": "the test"}""");
         sent.AddRange(await records.SendTogetherAsync(true, 0, 1, 2, 3));
         await records.WaitUploadedAsync(sent);
         node.Logged("PartitionStopped").ShouldBe(0, cluster.State());

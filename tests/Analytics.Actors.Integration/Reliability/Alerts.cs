@@ -22,6 +22,7 @@ internal static class Alerts
 
     public static string Pipeline { get; } = $$"""
         {
+          "timeZone": "+08:00",
           "topics": {
             "CHARGER-AVAILABILITY": { "source": "{{Cluster.Feed}}", "ocpp": "availability", "offlineAfter": "{{OfflineAfter.TotalSeconds}}s", "start": "earliest" },
             "CHARGER-ATTEMPTS": { "source": "{{Cluster.Feed}}", "ocpp": "attempts", "start": "earliest" }

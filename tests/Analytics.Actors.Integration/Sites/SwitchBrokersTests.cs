@@ -83,7 +83,7 @@ public sealed class SwitchBrokersTests(TwoKafkas kafka)
             async () => (await node.GetAsync("/api/v1/sources"))!.Value.EnumerateArray().All(source => source.GetProperty("lag").GetRawText() is "0" or "null"),
             Waiting.Timeout, () => "there is no lag");
 
-        await job.RunAsync($"positions set {job.Topic} --to earliest --address {node.Address}");
+        await job.RunAsync($"positions set {job.Topic} --partition all --to earliest --address {node.Address}");
         await Wait.UntilAsync(
             async () => (await job.ResultsAsync(kafka.B)).Count(result => result.Round == 1) == 40, Waiting.Timeout, () => "all records are read again");
     }

@@ -6,7 +6,7 @@ namespace Analytics.Actors.Integration.Support;
 /// <summary>The earlier releases that ANALYTICS_TEST_RELEASE names, oldest first.</summary>
 internal static class Releases
 {
-    private static readonly Version OldestPeer = new(0, 9, 0);
+    private static readonly Version OldestPeer = new(0, 10, 0);
 
     /// <summary>The full paths of the programs. Colons separate them in the variable, and a relative path starts at the root of the checkout.</summary>
     public static IReadOnlyList<string> Programs { get; } =

@@ -18,7 +18,7 @@ internal sealed class OpenWindows(Cluster cluster)
             if (open.Count == 0) return [];
             if (cluster.Bug.Workload is not (WorkloadKind.Standard or WorkloadKind.Transactions)) return open.Values;
             var modules = Workload.GatheringIn(cluster.Settings.Pipeline, cluster.Store.Version).Select(module => "@" + module.Name).ToList();
-            return open.Where(window => modules.Exists(window.Key.EndsWith)).Select(window => window.Value);
+            return open.Where(window => modules.Exists(window.Key.Split('#')[0].EndsWith)).Select(window => window.Value);
         }
     }
 
@@ -41,7 +41,9 @@ internal sealed class OpenWindows(Cluster cluster)
             if (row.Kind != EntityKind.Window || !row.Key.Contains('@', StringComparison.Ordinal)) continue;
             open.Remove(row.Key);
             if (row.State is null) continue;
-            var spans = WindowState.Parser.ParseFrom(row.State).Spans.Spans;
+            // Only the first row of a window is a WindowState.
+            var isFirstRow = !row.Key.Contains('#', StringComparison.Ordinal);
+            var spans = (isFirstRow ? WindowState.Parser.ParseFrom(row.State).Spans : SpansState.Parser.ParseFrom(row.State)).Spans;
             if (spans.FirstOrDefault(span => span.OverMs == 0 || span.CorrectionDueMs > 0) is { } waits)
                 open[row.Key] =
                     $"station {StationRows.StationOf(row.Key)} has a window from {waits.StartMs} "

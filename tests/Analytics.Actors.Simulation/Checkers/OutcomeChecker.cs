@@ -73,9 +73,12 @@ internal sealed class OutcomeChecker(Cluster cluster, Workload workload, IReadOn
         var given = before is null ? null : outcomes.GetValueOrDefault((before, pending.BatchId, pending.Station));
         if (outcome.Outcome == Outcome.Nothing)
         {
-            // True if only the upstream module's output could have triggered the call.
-            var isOnlyCalledByIt = before is not null && !(pending.Module == Workload.Third && !isOrder);
-            if (outcome.Reason == NoOutput && isOnlyCalledByIt && (given?.Outcome != Outcome.Result || cluster.Checkers.WasOverdue(before!, pending.Station))) return null;
+            var lacksResult = before is not null && (given?.Outcome != Outcome.Result || cluster.Checkers.WasOverdue(before, pending.Station));
+            // A coalesced call is skipped as a whole if the dependency of one of its records has failed.
+            var station = pending.Station;
+            var mayShareFailure = cluster.Settings.Pipeline.Modules.GetValueOrDefault(pending.Module)?.Coalesce == CoalescePolicy.Latest
+                && outcomes.Values.Any(other => other is { Module: Workload.First, Outcome: Outcome.Error } && other.Station == station);
+            if (outcome.Reason == NoOutput && (lacksResult || mayShareFailure)) return null;
             return outcome.Reason == "the module returned no result"
                 || CommandChecker.IsReason(outcome.Reason) ? null : $"nothing was answered: {outcome.Reason}";
         }

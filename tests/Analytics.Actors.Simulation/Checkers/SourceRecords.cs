@@ -68,10 +68,13 @@ internal static class SourceRecords
         }
 
         var modules = Workload.ModulesOf(topic, version);
-        foreach (var module in modules) own.Batches.Add(new BatchReference { Module = module, BatchId = batchId, Home = announced.Stations.Count == 1 });
-        var isHome = modules.Count > 0 && announced.Stations.Count > 1 && Murmur2.Partition(batchId, shards) == shard;
+        // One shard owns the batches of a partition, unless the topic's records cannot have several stations.
+        var isHome = announced.Stations.Count == 1 && (isKeyed || topic == Workload.States);
+        foreach (var module in modules) own.Batches.Add(new BatchReference { Module = module, BatchId = batchId, Home = isHome });
+        var owner = (Murmur2.Partition(topic, shards) + partition.Partition) % shards;
+        var isOwner = modules.Count > 0 && announced.Stations.Count > 0 && !isHome && owner == shard;
         var isSpans = topic == Workload.Meters && announced.Stations.Count > 0 && Engine.Routing.EventWindow.ShardOf(topic, Workload.Span, shards) == shard;
-        if (isHome) announced.Modules.AddRange(modules);
-        return (own, isHome || isSpans ? announced : null);
+        if (isOwner) announced.Modules.AddRange(modules);
+        return (own, isOwner || isSpans ? announced : null);
     }
 }

@@ -38,17 +38,16 @@ internal static class EventTimeBugs
             FavorScenario = scenario => scenario with { Nodes = 2, Records = 150, CallsMax = 3 },
             FavorFaults = _ => Faults.None with { LogDownEveryMs = 3_000, RebalanceEveryMs = 1_000, LoseSilently = 0.6 },
         },
-        InModules("late-entries-not-corrected", "complete-windows: a late entry causes a correction if corrections are enabled",
-            span => span with { CorrectionMs = null }),
+        InModules("late-entries-not-corrected", "complete-windows: a late entry causes a correction",
+            span => span with { CorrectionMs = 0 }),
         InModules("window-too-long", "complete-windows: a window has the configured length",
             span => span with { LengthMs = span.LengthMs * 2 }),
     ];
 
     private static Func<PlantedBug> InWindows(string name, string breaks, Action<SpansState> change) =>
-        InRows(name, breaks, EntityKind.Window, row => !row.Key.Contains('@', StringComparison.Ordinal) ? row : row.Edit(WindowState.Parser, state =>
-    {
-        if (state.Spans is not null) change(state.Spans);
-    }));
+        InRows(name, breaks, EntityKind.Window, row => !row.Key.Contains('@', StringComparison.Ordinal) ? row
+            : row.Key.Contains('#', StringComparison.Ordinal) ? row.Edit(SpansState.Parser, change)
+            : row.Edit(WindowState.Parser, state => change(state.Spans ?? new SpansState())));
 
     private static Func<PlantedBug> InSpans(string name, string breaks, Action<SpanState> change) => InWindows(name, breaks, state =>
     {

@@ -19,7 +19,7 @@ internal static class PlantedBugs
         .. RulesBugs.All, .. CallBugs.All, .. DependencyBugs.All, .. CommandBugs.All, .. ReshardBugs.All, .. EventTimeBugs.All, .. TelemetryBugs.All,
         .. StateBugs.All, .. ForecastBugs.All, .. WarmBugs.All, .. HandlerBugs.All, .. ExecutorBugs.All, .. LivenessBugs.All, .. ReliabilityBugs.All,
         .. SessionBugs.All, .. TransactionBugs.All, .. OrderBugs.All, .. TimestampBugs.All, .. OutageBugs.All, .. BatchBugs.All, .. MirrorBugs.All,
-        .. UploadBugs.All,
+        .. UploadBugs.All, .. BillingBugs.All,
     ];
 
     public static Func<PlantedBug>? Find(string name) => All.FirstOrDefault(make => make().Name == name);

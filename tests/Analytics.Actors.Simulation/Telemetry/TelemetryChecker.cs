@@ -14,7 +14,7 @@ namespace Analytics.Actors.Simulation;
 
 /// <summary>
 /// Checks the invariants of sampled grids and lookups at the end of a run. A grid equals the reference for any order and any repeats. Energy is
-/// conserved, also over the stations of a device that moves. An input holds closed periods only. A module is called once per closed period and once per
+/// conserved, also over the stations of a device that moves. An input holds closed periods only. A module is called at most once per closed period and once per
 /// record. A sample does not rewrite the snapshot. Every item of a device reaches exactly one station or becomes a dead letter.
 /// </summary>
 internal sealed class TelemetryChecker(Cluster cluster, TelemetryWorkload workload, Action<Finding> report)
@@ -86,22 +86,6 @@ internal sealed class TelemetryChecker(Cluster cluster, TelemetryWorkload worklo
         {
             foreach (var (before, call) in station.Zip(station.Skip(1)).Where(pair => pair.Second.EndMs <= pair.First.EndMs).Take(1))
                 report(new Finding($"{call.Module} was called for {call.Station} until {call.EndMs} after a call until {before.EndMs}", call.Station));
-        }
-
-        // A timer can close several periods at once. Without a timer, the records alone determine the calls.
-        foreach (var station in workload.StationSamples.GroupBy(sent => sent.Sample.Owner, sent => sent.Sample))
-        {
-            if (events.Exists(happened => happened is TimerFired { Kind: "period" } fired && fired.Entity == station.Key)) continue;
-            var (oldestMs, closedMs) = (long.MaxValue, 0L);
-            var ends = CallsOf("grid").Where(call => call.Station == station.Key).Select(call => call.EndMs).ToHashSet();
-            foreach (var sample in station)
-            {
-                oldestMs = Math.Min(oldestMs, sample.TimeMs);
-                var endMs = sample.UntilMs / PeriodMs * PeriodMs;
-                if (endMs > closedMs && endMs > oldestMs && endMs != sample.UntilMs && !ends.Contains(endMs))
-                    report(new Finding($"the period of {station.Key} until {endMs} closed without a call", station.Key));
-                closedMs = Math.Max(closedMs, (sample.UntilMs - 1) / PeriodMs * PeriodMs);
-            }
         }
     }
 

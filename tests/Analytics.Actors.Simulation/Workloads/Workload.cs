@@ -29,6 +29,7 @@ internal sealed partial class Workload
 
     private const string PipelineText = """
         {
+          "timeZone": "+08:00",
           "topics": {
             "METERS": { "station": "STATION", "keyed": KEYED, "start": "earliest", "outOfRange": "earliest", "envelope": "list", "mode": "merge", "shape": "fields", "fields": ["value", "was", "west", "wide"] },
             "STATES": { "station": "STATION", "keyed": KEYED, "start": "earliest", "outOfRange": "earliest", "envelope": "object", "mode": "append", "window": 1, "shape": "fields", "fields": ["state"] },

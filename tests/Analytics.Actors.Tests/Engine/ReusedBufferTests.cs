@@ -20,6 +20,8 @@ public class ReusedBufferTests
                 "a": { "topics": ["METERS"] }, "b": { "topics": ["METERS", "PARAMS"], "dependsOn": ["a"] },
                 "orders": { "topics": ["ORDERS"] }, "incomplete": { "topics": ["METERS", "CALENDAR"] }
                 """)).Hold("a");
+        node.Produce(Params, """[{"stationId":"S1","capacity":1}]""");
+        node.Advance(3_000);
         for (var value = 1; value <= 3; value++)
         {
             node.Produce(Meters, Values(value, "S1", "Süd"), traceParent: $"00-{value:x32}-{value:x16}-01");

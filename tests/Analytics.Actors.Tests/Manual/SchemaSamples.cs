@@ -5,6 +5,7 @@ internal static class SchemaSamples
 {
     public const string Pipeline = """
         {
+          "timeZone": "+08:00",
           "stationTimeZone": { "topic": "A", "member": "zone" },
           "lookups": {
             "sites": { "source": "SITES", "transform": "value.chargers[].{id: id, station: site}", "unwrap": "connect" },

@@ -43,7 +43,8 @@ public class LoadHistoryTests
             if (IsGap(hours - 1)) continue;
             var window = Enumerable.Range(hours - 168, 168).ToList();
             var input = Input(window, hour => IsGap(hour) ? 0 : 10, result.State);
-            var quality = input.Quality with { FilledPeriods = [KeyValuePair.Create("POWER", window.Count(IsGap))] };
+            var (from, until) = (window.FindIndex(IsGap), window.FindLastIndex(IsGap) + 1);
+            var quality = input.Quality with { FilledRanges = from < 0 ? [] : [new(input.Fragments[0].Topic, [from..until])] };
             result = module.Call(new ModuleInput(input.Station, input.TimeMs, input.Fragments, quality) { State = input.State }, default);
             result.Element()!.Value.GetProperty("forecastEnergyKwh").GetDouble().ShouldBe(240, 1, $"after {hours} hours");
         }

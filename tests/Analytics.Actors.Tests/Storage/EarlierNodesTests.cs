@@ -28,8 +28,6 @@ public sealed class EarlierNodesTests(PostgreSqlServer server) : IClassFixture<P
     }
 
     [Theory]
-    [InlineData("cd216856-killed.db.gz")]
-    [InlineData("cd216856-killed.sql.gz")]
     [InlineData("5177b834-killed.db.gz")]
     [InlineData("5177b834-killed.sql.gz")]
     public async Task An_unfinished_upgrade_to_the_last_release_blocks_the_start(string name)
@@ -38,10 +36,10 @@ public sealed class EarlierNodesTests(PostgreSqlServer server) : IClassFixture<P
         released.NodesSeen(DateTimeOffset.UtcNow);
         await OpenAsync(released);
 
-        released.Run("UPDATE cluster_node SET supported_schema = 17");
+        released.Run("UPDATE cluster_node SET version = '0.9.0'");
         var refusal = await Should.ThrowAsync<MigrationBlockedException>(() => OpenAsync(released));
         refusal.Message.ShouldContain("(node-1)");
-        refusal.Message.ShouldContain("Upgrade them to 0.9 first, or stop them.");
+        refusal.Message.ShouldContain("Upgrade them to 0.10 first, or stop them.");
 
         released.Run($"UPDATE cluster_node SET state = {(int)NodeState.Left}");
         await OpenAsync(released);

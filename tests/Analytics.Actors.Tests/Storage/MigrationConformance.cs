@@ -68,7 +68,7 @@ public abstract class MigrationConformance
         refusal.Message.ShouldContain(await UseAsync(session => ValueTask.FromResult(session.Location)));
         refusal.Message.ShouldContain("schema version 99");
         refusal.Message.ShouldContain("Use analytics 7.3.0 or later");
-        refusal.Message.ShouldContain($"up to {Migrations.SwitchedBrokers}");
+        refusal.Message.ShouldContain($"up to {Migrations.Latest}");
     }
 
     [Fact]

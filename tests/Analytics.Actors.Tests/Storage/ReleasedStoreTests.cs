@@ -85,9 +85,10 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
         left.Remove("schema_version");
         left.Values.Sum(rows => rows.Count).ShouldBeGreaterThan(250);
 
-        // The upgrade declares the killed nodes of a release before 0.9 down.
+        // The upgrade declares the killed nodes of a release before 0.10 down.
         const int State = 6;
-        foreach (var node in left["cluster_node"].Where(row => schema < Migrations.OldestPeer && (NodeState)Number(row[State]) == NodeState.Running))
+        var isLastRelease = name.StartsWith("5177b834", StringComparison.Ordinal);
+        foreach (var node in left["cluster_node"].Where(row => !isLastRelease && (NodeState)Number(row[State]) == NodeState.Running))
             node[State] = (long)NodeState.Down;
 
         const string Superseded = "SELECT node, superseded FROM cluster_node";

@@ -54,7 +54,7 @@ public abstract partial class StoreAdministrationTests
         await Administration().SwitchBrokersAsync(new BrokerSwitch(stored.Revision, "b", numbering, "ann") { Rows = [Meters with { TopicId = "new" }] }, default);
 
         var described = await Administration().DescribeAsync(default);
-        (described.KafkaCluster, described.SchemaVersion).ShouldBe(("b", Migrations.SwitchedBrokers));
+        (described.KafkaCluster, described.SchemaVersion).ShouldBe(("b", Migrations.Latest));
         described.EarlierIds.ShouldBe([before.StoreId]);
         var (store, identity) = await OpenAsync();
         identity.NumberingRules.ShouldBe(numbering.ToRules(), ignoreOrder: true);

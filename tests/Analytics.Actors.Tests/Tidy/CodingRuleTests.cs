@@ -78,7 +78,7 @@ public partial class CodingRuleTests
         "src", "tests", "cluster-config", "deploy", "docs", ".ci", ".github", ".git", ".run", "TestResults",
         "Analytics.Actors.sln", "README.md", "LICENSE", "global.json", "analytics", "test.sh",
         ".editorconfig", ".gitignore", ".gitattributes", ".dockerignore", "Directory.Build.props", "Directory.Packages.props", "nuget.config",
-        "pyproject.toml", "CONTRIBUTING.md", "mkdocs.yml",
+        "pyproject.toml", "CHANGELOG.md", "CONTRIBUTING.md", "mkdocs.yml",
     };
 
     [Fact]

@@ -49,9 +49,13 @@ internal sealed class GridFragment : InputFragment
 
     internal override long SizeBytes => grid.Count * (TimeBytes + (sizeof(double) * (((long)grid.Keys.Length * grid.Keyed.Length) + grid.Single.Length)));
 
-    internal override FragmentForm Form => new(grid.Axis.PeriodMs, HasKeys: keysAt > 0);
+    internal override FragmentForm Form =>
+        new(grid.Axis.PeriodMs, HasKeys: keysAt > 0, UtcOffsetMs: grid.Axis.LocalMs(grid.EndLocalMs) - grid.Axis.UtcMs(grid.EndLocalMs));
 
-    internal override int? FilledPeriods => filledPeriods >= 0 ? filledPeriods : filledPeriods = CountFilledPeriods();
+    internal override int? FilledPeriods =>
+        filledPeriods >= 0 ? filledPeriods : filledPeriods = FindUnmeasured().Sum(range => range.End.Value - range.Start.Value);
+
+    internal override IReadOnlyList<Range> FilledRanges => field ??= fill == FillStrategy.Missing ? [] : FindUnmeasured();
 
     public override ReadOnlyMemory<byte> GetJson(string name)
     {
@@ -119,14 +123,20 @@ internal sealed class GridFragment : InputFragment
     /// <summary>Nests all fields in one object with the given name. Returns this fragment if the name is null.</summary>
     public InputFragment NestUnder(string? name) => name is null ? this : new NestedFragment(name, this);
 
-    private int CountFilledPeriods()
+    private Range[] FindUnmeasured()
     {
-        if (Array.Exists(grid.Single, IsComplete) || Array.Exists(grid.Keyed, IsComplete)) return 0;
+        if (Array.Exists(grid.Single, IsComplete) || Array.Exists(grid.Keyed, IsComplete)) return [];
         // The window of a new station begins with many periods without a number.
-        var filled = Math.Min(grid.Count, Math.Min(FirstRowWithNumber(grid.Single), FirstRowWithNumber(grid.Keyed)));
-        for (var row = filled; row < grid.Count; row++)
-            if (!grid.HasRow(row) || !(HasNumber(grid.Single, row) || HasNumber(grid.Keyed, row))) filled++;
-        return filled;
+        var first = Math.Min(grid.Count, Math.Min(FirstRowWithNumber(grid.Single), FirstRowWithNumber(grid.Keyed)));
+        List<Range> ranges = first > 0 ? [0..first] : [];
+        for (var row = first; row < grid.Count; row++)
+        {
+            if (grid.HasRow(row) && (HasNumber(grid.Single, row) || HasNumber(grid.Keyed, row))) continue;
+            if (ranges is [.., var last] && last.End.Value == row) ranges[^1] = last.Start..(row + 1);
+            else ranges.Add(row..(row + 1));
+        }
+
+        return [.. ranges];
 
         static bool IsComplete(GridColumn? column) => column is { Width: > 0 } && !column.HasMissing();
     }

@@ -35,6 +35,9 @@ internal sealed class GridRows(WindowPlan plan)
     private byte[] lastKeyList = [];
     private int[] lastKeys = [];
     private bool isKeyRepeated;
+
+    /// <summary>The rejection of a row that has different values for one key.</summary>
+    public static Rejection SameKey { get; } = new("same-key", "The row has different values for one key.");
     private byte[][] keyList = [];
 
     // The keys of a row whose key list is present but empty.
@@ -190,6 +193,9 @@ internal sealed class GridRows(WindowPlan plan)
         if (Repeated++ == 0) RepeatedMs = rows[older].LocalMs;
     }
 
+    /// <summary>True if a row contradicts the row before it.</summary>
+    public bool HasConflictingRows() => Enumerable.Range(1, Math.Max(0, rowCount - 1)).Any(row => Contradict(rows[row - 1], rows[row]));
+
     public void Remove(bool[] which)
     {
         var kept = 0;
@@ -224,7 +230,12 @@ internal sealed class GridRows(WindowPlan plan)
         }
 
         if (plan.HasNumberRules && ApplyRules(start, keys.Length)) times.Warn().OutOfRange++;
-        if (isKeyRepeated && ReferenceEquals(keys, lastKeys)) times.Warn().SameKey++;
+        if (isKeyRepeated && ReferenceEquals(keys, lastKeys) && HasConflictingKeys(start, keys))
+        {
+            RollBack(start);
+            return SameKey;
+        }
+
         var timeMs = plan.TimeSlot < 0 ? recordTimeMs : times.UtcOf(written);
         if (times.IsAhead(timeMs) || times.IsTooOld(timeMs))
         {
@@ -250,6 +261,19 @@ internal sealed class GridRows(WindowPlan plan)
             if (which[row] = ReferenceEquals(rows[row].Keys, EmptyKeys) && !HasNumber(row)) count++;
         if (count > 0) Remove(which);
         return count;
+    }
+
+    private bool HasConflictingKeys(int start, int[] keys)
+    {
+        Dictionary<int, int> firstPlaces = [];
+        for (var place = 0; place < keys.Length; place++)
+        {
+            if (firstPlaces.TryAdd(keys[place], place)) continue;
+            for (var at = start; at < start + (plan.Series.Length * keys.Length); at += keys.Length)
+                if (!numbers[at + firstPlaces[keys[place]]].Value.Equals(numbers[at + place].Value)) return true;
+        }
+
+        return false;
     }
 
     // Returns true if any number is out of range.

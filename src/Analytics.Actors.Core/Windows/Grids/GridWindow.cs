@@ -75,10 +75,19 @@ internal sealed class GridWindow : TopicWindow
         times.Begin(recordTimeMs, nowMs);
         rows.HasSeenMultiRow |= items.Length > 1;
         for (var i = 0; i < items.Length; i++)
-            if (rows.Read(items[i].Span, times, axis, recordTimeMs) is { } reason)
-                (rejected ??= []).Add(new RejectedItem(i, reason, items[i]));
+        {
+            if (rows.Read(items[i].Span, times, axis, recordTimeMs) is not { } reason) continue;
+            if (reason == GridRows.SameKey) reason = reason with { Detail = $"{reason.Detail} {Context.KeysAdvice[0] ??= GridAdvice.Advise(Plan, items)}." };
+            (rejected ??= []).Add(new RejectedItem(i, reason, items[i]));
+        }
 
         if (rows.Keys.Count > Plan.KeysMax) return TooManyKeys(items, rows.Keys.Count);
+
+        if (Plan.TimeSlot < 0 && items.Length > 1 && rows.HasConflictingRows())
+        {
+            var detail = $"The record has several rows with different values. {Context.KeysAdvice[1] ??= AdviseTime(items)}.";
+            return new WindowChange(false, RecordFault.RejectAll(items, new Rejection("repeated-time", detail)));
+        }
 
         // Keep the known values of guns while they do not report.
         if ((Topic.Mode == UpdateMode.Merge || grid is not null) && rows.RemoveEmpty() is > 0 and var emptyRows) WarnEmptyRows(emptyRows);
@@ -110,9 +119,6 @@ internal sealed class GridWindow : TopicWindow
             if (changed && Topic.OutputOf is null) counters.Check(next, grid, Plan.Hints, times);
             grid = next;
         }
-
-        if (times.HasWarnings && times.Warn() is { SameKey: > 0 })
-            times.Warn().SameKeyHint = Context.KeysAdvice[0] ??= GridAdvice.Advise(Plan, items);
 
         if (changed)
         {
@@ -410,8 +416,7 @@ internal sealed class GridWindow : TopicWindow
         // skips the next.
         var shown = DateTime.UnixEpoch.AddMilliseconds(warnings.RepeatedMs);
         var behind = placed.Count - (placed.EndLocalMs - LocalClock.Floor(rows.RepeatedMs, placed.PeriodMs)) / placed.PeriodMs;
-        warnings.RepeatedHint = Plan.TimeSlot < 0 ? Context.KeysAdvice[1] ??= AdviseTime(items)
-            : placed.Axis.Clock.IsFixed && shown is { DayOfWeek: DayOfWeek.Sunday, Hour: < 4 }
+        warnings.RepeatedHint = placed.Axis.Clock.IsFixed && shown is { DayOfWeek: DayOfWeek.Sunday, Hour: < 4 }
             ? "If daylight saving time ended at that time, set \"timeZone\" to an IANA time zone"
             : rows.Repeated > 1 && rows.Repeated * 2 >= rows.Rows.Length && Plan.KeysSlot >= 0
             ? Context.KeysAdvice[1] ??= GridAdvice.Advise(Plan, items)

@@ -78,6 +78,7 @@ internal sealed class AppendWindow : EntryWindow
         var replacedMs = Topic.Mode == UpdateMode.Replace && count > 0 ? NewestTimeMs : null;
         List<(long TimeMs, ReadOnlyMemory<byte> Item)>? taken = null;
         var changed = false;
+        var added = TrackAdded(items.Length);
         for (var i = 0; i < items.Length; i++)
         {
             var item = items[i];
@@ -92,10 +93,18 @@ internal sealed class AppendWindow : EntryWindow
             if (replacedMs is not null) (taken ??= []).Add((timeMs, item));
             else if (Topic.IsSpanContent) AddInOrder(timeMs, Context.Project(item.Span));
             else if (time is null && !Merges) Append(timeMs, item.Span);
-            else if (AddInOrder(timeMs, item.Span) is not { } array || (Merges && !PruneSuperseded(array, timeMs))) continue;
+            else if (AddInOrder(timeMs, item.Span) is not { } array)
+            {
+                ReportOutdated(timeMs, i, items[i], ref rejected);
+                continue;
+            }
+            else if (Merges && !PruneSuperseded(array, timeMs)) continue;
+
+            added?.Add((timeMs, i));
             changed = true;
         }
 
+        RejectEvicted(added, items, ref rejected);
         if (taken is not null) changed = Replace(taken, replacedMs!.Value);
 
         if (changed) MarkChanged();
@@ -209,11 +218,7 @@ internal sealed class AppendWindow : EntryWindow
         var place = count;
         for (var entries = Entries; place > 0 && entries[place - 1].TimeMs > timeMs; place--) { }
         var isFull = count == Capacity;
-        if (isFull && place == 0)
-        {
-            Context.Times.WarnOutdated(timeMs);
-            return null;
-        }
+        if (isFull && place == 0) return null;
 
         Append(timeMs, item);
         if (isFull) place--;

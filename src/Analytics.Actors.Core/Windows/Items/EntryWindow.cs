@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Windows.Validation;
 
 namespace Analytics.Actors.Core.Windows.Items;
@@ -6,6 +7,9 @@ namespace Analytics.Actors.Core.Windows.Items;
 /// <summary>A window that keeps whole items, and stores them as an <see cref="EntriesState"/>.</summary>
 internal abstract class EntryWindow(WindowContext context) : TopicWindow(context)
 {
+    private static readonly Rejection Outdated = new("late-entry", "The item is older than all entries of the station's full window. "
+        + "Remove the topic's \"time\" to keep items in the order of their arrival, or use the mode \"replace\" if only the newest item matters.");
+
     /// <summary>Restores the newest entries that the topic's current configuration accepts.</summary>
     internal void Restore(EntriesState state)
     {
@@ -16,6 +20,25 @@ internal abstract class EntryWindow(WindowContext context) : TopicWindow(context
         }
 
         MarkChanged();
+    }
+
+    /// <summary>Rejects an item that is older than all entries of the full window, or only counts it if no module needs every item.</summary>
+    private protected void ReportOutdated(long timeMs, int index, ReadOnlyMemory<byte> item, ref List<RejectedItem>? rejected)
+    {
+        if (Context.NeedsEveryItem) (rejected ??= []).Add(new RejectedItem(index, Outdated, item));
+        else Context.Times.WarnOutdated(timeMs);
+    }
+
+    /// <summary>Returns a list for the items that a record adds, if its later items can evict earlier ones that a module must see.</summary>
+    private protected List<(long TimeMs, int Index)>? TrackAdded(int itemCount) => itemCount > Topic.Window && Context.NeedsEveryItem ? [] : null;
+
+    /// <summary>Rejects the added items that no call will see, because their own record has evicted them.</summary>
+    private protected void RejectEvicted(List<(long TimeMs, int Index)>? added, ReadOnlySpan<ReadOnlyMemory<byte>> items, ref List<RejectedItem>? rejected)
+    {
+        if (added is null) return;
+        var reason = new Rejection("window-full", $"The record has {items.Length} items for this station, but the topic's window holds {Topic.Window}. "
+            + "Increase \"window\", or use the mode \"replace\" if only the last items matter.");
+        foreach (var (_, index) in added.Order().SkipLast(Topic.Window)) (rejected ??= []).Add(new RejectedItem(index, reason, items[index]));
     }
 
     /// <summary>Appends an entry. A full window first drops its oldest entry.</summary>

@@ -41,24 +41,33 @@ internal sealed class ListWindow(WindowContext context) : EntryWindow(context)
         var times = Context.Times;
         times.Begin(recordTimeMs, nowMs);
         // All items are read before the window changes, because reading may throw.
-        SmallList<(long TimeMs, bool HasOwnTime, ReadOnlyMemory<byte> Item)> accepted = default;
+        SmallList<(int Index, long TimeMs, bool HasOwnTime, ReadOnlyMemory<byte> Item)> accepted = default;
         for (var index = 0; index < items.Length; index++)
         {
             var item = items[index];
             if (ItemValidator.CheckNew(Context, ref item, index, ref rejected, out _, out var time) is { } reason)
                 (rejected ??= []).Add(new RejectedItem(index, reason, items[index]));
-            else if (times.EntryMs(time) is var timeMs && !times.IsTooOld(timeMs)) accepted.Add((timeMs, time is not null, item));
+            else if (times.EntryMs(time) is var timeMs && !times.IsTooOld(timeMs)) accepted.Add((index, timeMs, time is not null, item));
         }
 
         var changed = false;
+        var added = TrackAdded(items.Length);
         for (var index = 0; index < accepted.Count; index++)
         {
-            var (timeMs, hasOwnTime, item) = accepted[index];
-            if (!hasOwnTime || IsEmpty || lastMs <= timeMs) Append(timeMs, item.Span);
-            else if (!TryInsert(timeMs, item.Span)) continue;
+            var (place, timeMs, hasOwnTime, item) = accepted[index];
+            var isInOrder = !hasOwnTime || IsEmpty || lastMs <= timeMs;
+            if (isInOrder) Append(timeMs, item.Span);
+            else if (!TryInsert(timeMs, item.Span))
+            {
+                ReportOutdated(timeMs, place, items[place], ref rejected);
+                continue;
+            }
+
+            added?.Add((timeMs, place));
             changed = true;
         }
 
+        RejectEvicted(added, items, ref rejected);
         if (changed) MarkChanged();
         return new WindowChange(changed, rejected ?? (IReadOnlyList<RejectedItem>)[]);
     }
@@ -95,12 +104,8 @@ internal sealed class ListWindow(WindowContext context) : EntryWindow(context)
 
     protected override InputFragment? ShapeCore()
     {
-        var offset = 0;
-        // The fields of a single entry are not lists, and refer to its bytes.
-        if (log.Count == 1 && !Topic.Pad) return FieldsShape.ShapeOne(Plan, log.Read(ref offset).Item.ToArray())?.NestUnder(Topic.ShapeField);
-
         // An exception must discard the columns.
-        (var parsed, offset, columns) = (columns ?? new ListColumns(Plan), columns is null ? 0 : parsedBytes, null);
+        (var parsed, var offset, columns) = (columns ?? new ListColumns(Plan), columns is null ? 0 : parsedBytes, null);
         while (offset < log.Bytes.Length)
         {
             var (timeMs, item) = log.Read(ref offset);
@@ -136,11 +141,7 @@ internal sealed class ListWindow(WindowContext context) : EntryWindow(context)
             else if (index >= unorderedCount) break;
         }
 
-        if (place == 0 && log.Count == Topic.Window)
-        {
-            Context.Times.WarnOutdated(timeMs);
-            return false;
-        }
+        if (place == 0 && log.Count == Topic.Window) return false;
 
         while (columns?.Count > place) columns.DropLast();
         parsedBytes = Math.Min(parsedBytes, placeOffset);

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
@@ -15,7 +16,7 @@ namespace Analytics.Actors.Core.Windows.Items;
 /// watermark, which is the time of its newest entry and advances with processing time while the station is idle. Spans therefore close
 /// correctly for a station that lags and for history that is read again.
 /// </summary>
-/// <remarks>A span never reopens after its module call. A late entry is either kept for a correction or rejected. Spans never overlap, and
+/// <remarks>A span never reopens after its module call. A late entry causes a correction, or is rejected if it is too late for that. Spans never overlap, and
 /// all topics of the module use the same spans. A span keeps its original length when the configured length changes.</remarks>
 internal sealed class SpanWindow : TopicWindow
 {
@@ -25,16 +26,16 @@ internal sealed class SpanWindow : TopicWindow
     // The state of a station without spans is dropped after this much inactivity.
     private const long IdleRetentionMs = 24 * 3_600_000;
 
-    // Sorted by start time. There is usually only one span.
-    private readonly List<Bucket> spans = [];
+    private readonly SpanRows spans = new();
+
+    // The open spans, oldest first, and the closed ones with a pending correction. There is usually only one open span.
+    private readonly List<SpanBucket> open = [];
+    private SmallList<SpanBucket> corrected;
     private long newestMs = long.MinValue, arrivedMs, closedUntilMs = long.MinValue;
     private long skippedMs;
 
     // Closed spans before this time have been evicted, so they cannot be distinguished from spans without entries.
     private long keptFromMs = long.MinValue;
-
-    // The end of the oldest open span, and the due time of the first correction. Both are cached because every record reads them.
-    private long oldestEndMs = long.MaxValue, correctionDueMs = long.MaxValue;
 
     public SpanWindow(WindowContext context) : base(context)
     {
@@ -46,17 +47,13 @@ internal sealed class SpanWindow : TopicWindow
 
     public override long? NewestTimeMs => IsEmpty ? null : newestMs;
 
-    public override long SizeBytes => spans.Sum(span => span.Entries.SizeBytes);
+    public override long SizeBytes => spans.All.Sum(static span => span.SizeBytes);
 
     /// <summary>The oldest span that the module has not been called for.</summary>
-    public (long StartMs, long EndMs)? Oldest =>
-        oldestEndMs < long.MaxValue && spans.Find(static span => span.ClosedMs is null) is { } span ? (span.StartMs, span.EndMs) : null;
+    public (long StartMs, long EndMs)? Oldest => open is [var span, ..] ? (span.StartMs, span.EndMs) : null;
 
     /// <summary>The span with the earliest pending correction, and the due time of that correction.</summary>
-    public DueSpan? Correction =>
-        correctionDueMs < long.MaxValue && spans.Find(span => span.CorrectionDueMs == correctionDueMs) is { } span
-        ? new DueSpan(span.StartMs, span.EndMs, correctionDueMs)
-        : null;
+    public DueSpan? Correction => corrected is [var span, ..] ? new DueSpan(span.StartMs, span.EndMs, span.CorrectionDueMs!.Value) : null;
 
     /// <summary>
     /// Returns when the watermark reaches this time if no entry arrives, or <see cref="long.MinValue"/> if an entry has reached it.
@@ -79,13 +76,16 @@ internal sealed class SpanWindow : TopicWindow
     {
         closedUntilMs = Math.Max(closedUntilMs, endMs);
         if (Find(startMs) is not { } span || span.StartMs != startMs) return null;
+        open.Remove(span);
+        corrected.Remove(span);
         span.ClosedMs ??= nowMs;
         span.CorrectionDueMs = null;
-        span.Revision = span.Revision + (isCalled ? 1 : 0);
-        if (Configuration.CorrectionMs is null) Evict(span);
-        FindNext();
+        if (isCalled) span.Revision++;
+        var entries = EntriesOf(span);
+        span.Pack();
+        spans.MarkChanged(span.Row);
         MarkChanged();
-        return (span.Entries, span.Revision);
+        return (entries, span.Revision);
     }
 
     public override WindowChange Apply(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs) =>
@@ -138,13 +138,13 @@ internal sealed class SpanWindow : TopicWindow
             return false;
         }
 
-        var times = Context.SpanEntries.Times;
-        times.Clock = Context.Times.Clock;
-        times.ResolvedMs = timeMs;
         try
         {
             // History corrects no result. The topic's own window has the entry.
-            if ((input.IsWarm && span.ClosedMs is not null) || !span.Entries.Apply(item, input.TimestampMs, nowMs).Changed) return false;
+            if (input.IsWarm && span.ClosedMs is not null) return false;
+            var entries = EntriesOf(span);
+            Context.SpanEntries.Times.ResolvedMs = timeMs;
+            if (!entries.Apply(item, input.TimestampMs, nowMs).Changed) return false;
             span.IsWarm = input.IsWarm && (isNew || span.IsWarm);
             isNew = false;
         }
@@ -154,7 +154,13 @@ internal sealed class SpanWindow : TopicWindow
             if (isNew) Drop(span);
         }
 
-        if (span.ClosedMs is not null) correctionDueMs = Math.Min(correctionDueMs, span.CorrectionDueMs ??= nowMs + CorrectionGatherMs);
+        spans.MarkChanged(span.Row);
+        if (span is { ClosedMs: not null, CorrectionDueMs: null })
+        {
+            span.CorrectionDueMs = nowMs + CorrectionGatherMs;
+            corrected.Add(span);
+        }
+
         if (timeMs > newestMs)
         {
             newestMs = timeMs;
@@ -168,9 +174,7 @@ internal sealed class SpanWindow : TopicWindow
     internal override void LimitTimers(long nowMs)
     {
         arrivedMs = Math.Min(arrivedMs, nowMs);
-        foreach (var span in spans)
-            if (span.CorrectionDueMs > nowMs + CorrectionGatherMs) span.CorrectionDueMs = nowMs + CorrectionGatherMs;
-        FindNext();
+        foreach (var span in corrected) span.CorrectionDueMs = Math.Min(span.CorrectionDueMs!.Value, nowMs + CorrectionGatherMs);
     }
 
     internal override void Skip(BacklogGap gap)
@@ -185,9 +189,15 @@ internal sealed class SpanWindow : TopicWindow
     /// <param name="siblings">The station's windows. A correction in any topic of the module needs the span's entries of all topics.</param>
     public override bool Expire(long nowMs, NamedItems<TopicWindow> siblings)
     {
-        var dropped = spans.FindAll(span => span.ClosedMs + (Configuration.CorrectionMs ?? 0) < nowMs && !AwaitsCorrection(span, siblings));
-        foreach (var span in dropped) Evict(span);
-        var isForgotten = !IsEmpty && spans.Count == 0 && nowMs - arrivedMs > IdleRetentionMs + Configuration.LengthMs;
+        var dropped = 0;
+        while (dropped < spans.All.Count && IsFinal(spans.All[dropped], nowMs, siblings)) dropped++;
+        if (dropped > 0)
+        {
+            keptFromMs = Math.Max(keptFromMs, spans.All[dropped - 1].EndMs);
+            spans.EvictOldest(dropped);
+        }
+
+        var isForgotten = !IsEmpty && spans.All.Count == 0 && nowMs - arrivedMs > IdleRetentionMs + Configuration.LengthMs;
         if (isForgotten)
         {
             newestMs = long.MinValue;
@@ -195,29 +205,40 @@ internal sealed class SpanWindow : TopicWindow
             keptFromMs = long.MinValue;
         }
 
-        if (dropped.Count == 0 && !isForgotten) return false;
+        if (dropped == 0 && !isForgotten) return false;
         MarkChanged();
         return true;
     }
 
-    private protected override void Save(StateWriter state)
+    public override SmallList<(int Number, byte[]? State)> TakeChangedRows()
     {
-        // Save the spans' windows first, because they use the same writer.
-        var saved = spans.ConvertAll(static span => span.Entries.Save());
-        for (var index = spans.Count - 1; index >= 0; index--)
+        SmallList<(int, byte[]?)> rows = default;
+        if (!Configuration.HasOneRow) spans.Spill();
+        for (var row = SpanRows.Count - 1; row > 0; row--)
         {
-            var mark = state.Length;
-            var span = spans[index];
-            state.Number(SpanState.WarmFieldNumber, span.IsWarm ? 1 : 0);
-            state.Number(SpanState.EndMsFieldNumber, span.EndMs);
-            state.Bytes(SpanState.WindowFieldNumber, saved[index]);
-            state.Number(SpanState.RevisionFieldNumber, span.Revision);
-            state.Number(SpanState.CorrectionDueMsFieldNumber, span.CorrectionDueMs ?? 0);
-            state.Number(SpanState.OverMsFieldNumber, span.ClosedMs ?? 0);
-            state.OptionalNumber(SpanState.StartMsFieldNumber, span.StartMs);
-            state.Close(SpansState.SpansFieldNumber, mark);
+            if (!spans.HasChanged(row)) continue;
+            var stored = spans.SpansOf(row);
+            Write(stored, Context.Writer);
+            rows.Add((row, stored.Count == 0 ? null : Context.Writer.Take()));
         }
 
+        if (!IsEmpty) Save(spans.SpansOf(0), Context.Writer);
+        rows.Add((0, IsEmpty ? null : Context.Writer.Take()));
+        spans.MarkSaved();
+        return rows;
+    }
+
+    private protected override void Save(StateWriter state) => Save([.. spans.All], state);
+
+    private static void Write(List<SpanBucket> stored, StateWriter state)
+    {
+        var entries = stored.ConvertAll(static span => span.SaveEntries());
+        for (var index = stored.Count - 1; index >= 0; index--) stored[index].Write(entries[index], state);
+    }
+
+    private void Save(List<SpanBucket> stored, StateWriter state)
+    {
+        Write(stored, state);
         state.Number(SpansState.SkippedMsFieldNumber, skippedMs);
         if (keptFromMs != long.MinValue) state.OptionalNumber(SpansState.KeptFromMsFieldNumber, keptFromMs);
         if (closedUntilMs != long.MinValue) state.OptionalNumber(SpansState.OverUntilMsFieldNumber, closedUntilMs);
@@ -226,7 +247,8 @@ internal sealed class SpanWindow : TopicWindow
         state.Close(WindowState.SpansFieldNumber, 0);
     }
 
-    internal void Restore(SpansState state)
+    /// <param name="extraRow">Returns the row with a number above 0, or null.</param>
+    internal void Restore(SpansState state, Func<int, byte[]?>? extraRow)
     {
         newestMs = state.NewestMs;
         arrivedMs = state.ArrivedMs;
@@ -234,17 +256,16 @@ internal sealed class SpanWindow : TopicWindow
         if (state.HasOverUntilMs) closedUntilMs = state.OverUntilMs;
         else if (state.HasOverBeforeMs) closedUntilMs = EndOf(state.OverBeforeMs - 1);
         keptFromMs = state.HasKeptFromMs ? state.KeptFromMs : state.HasOverBeforeMs ? closedUntilMs : long.MinValue;
-        foreach (var saved in state.Spans)
+        for (var row = SpanRows.Count - 1; row > 0; row--)
         {
-            var span = Add(saved.StartMs, saved.EndMs > 0 ? saved.EndMs : EndOf(saved.StartMs), saved.Window.Span);
-            span.ClosedMs = saved.OverMs > 0 ? saved.OverMs : null;
-            span.CorrectionDueMs = saved.CorrectionDueMs > 0 ? saved.CorrectionDueMs : null;
-            span.Revision = saved.Revision;
-            span.IsWarm = saved.Warm;
+            if (extraRow?.Invoke(row) is not { } bytes) continue;
+            var stored = SpansState.Parser.ParseFrom(bytes).Spans;
+            foreach (var saved in stored.Where(saved => saved.EndMs > keptFromMs)) Restore(saved, row);
         }
 
-        FindNext();
-
+        foreach (var saved in state.Spans) Restore(saved, row: 0);
+        foreach (var span in spans.All.Where(static span => span.CorrectionDueMs is not null).OrderBy(static span => span.CorrectionDueMs)) corrected.Add(span);
+        spans.MarkSaved();
         MarkChanged();
     }
 
@@ -252,85 +273,77 @@ internal sealed class SpanWindow : TopicWindow
 
     private long EndOf(long startMs) => Context.Times.Clock.EndOfPeriod(startMs, Configuration.LengthMs);
 
-    private bool AwaitsCorrection(Bucket span, NamedItems<TopicWindow> siblings) => span.CorrectionDueMs is not null
+    private void Restore(SpanState saved, int row)
+    {
+        var span = new SpanBucket(saved.StartMs, saved.EndMs > 0 ? saved.EndMs : EndOf(saved.StartMs), saved.Window.ToByteArray())
+        {
+            ClosedMs = saved.OverMs > 0 ? saved.OverMs : null,
+            CorrectionDueMs = saved.CorrectionDueMs > 0 ? saved.CorrectionDueMs : null,
+            Revision = saved.Revision,
+            IsWarm = saved.Warm,
+        };
+        spans.Restore(span, row);
+        if (span.ClosedMs is null) open.Add(span);
+    }
+
+    private bool IsFinal(SpanBucket span, long nowMs, NamedItems<TopicWindow> siblings) =>
+        span.ClosedMs + Configuration.CorrectionMs < nowMs && !AwaitsCorrection(span, siblings);
+
+    private bool AwaitsCorrection(SpanBucket span, NamedItems<TopicWindow> siblings) => span.CorrectionDueMs is not null
         || Topic.SpanSiblings.Any(name => siblings.TryGetValue(name, out var other) && ((SpanWindow)other).Find(span.StartMs)?.CorrectionDueMs is not null);
 
-    private Bucket? Find(long timeMs)
+    private SpanBucket? Find(long timeMs) => spans.Find(timeMs);
+
+    private TopicWindow EntriesOf(SpanBucket span)
     {
-        // Search from the newest span, which is the usual match.
-        for (var index = spans.Count - 1; index >= 0; index--)
-            if (spans[index].StartMs <= timeMs) return timeMs < spans[index].EndMs ? spans[index] : null;
-        return null;
+        Context.SpanEntries.Times.Clock = Context.Times.Clock;
+        return span.Unpack(Context.SpanEntries);
     }
 
     // Opens the span for a time, with the bounds that the module's other topics use, or else with the part of the period that adjacent
     // spans leave free. Returns null if the span has closed and cannot be corrected.
-    private Bucket? Open(long timeMs, NamedItems<TopicWindow> siblings)
+    private SpanBucket? Open(long timeMs, NamedItems<TopicWindow> siblings)
     {
         var startMs = Context.Times.Clock.StartOfPeriod(timeMs, Configuration.LengthMs);
         var endMs = EndOf(startMs);
         var (untilMs, fromMs) = (closedUntilMs, keptFromMs);
-        Bucket? nextClosed = null;
+        SpanBucket? nextClosed = null;
         for (var topic = -1; topic < Topic.SpanSiblings.Count; topic++)
         {
             TopicWindow? sibling = this;
             if (topic >= 0 && !siblings.TryGetValue(Topic.SpanSiblings[topic], out sibling)) continue;
             var window = (SpanWindow)sibling;
             (untilMs, fromMs) = (Math.Max(untilMs, window.closedUntilMs), Math.Max(fromMs, window.keptFromMs));
-            if (window.Find(timeMs) is { } same) return Add(same.StartMs, same.EndMs, default, same.ClosedMs);
-            foreach (var span in window.spans)
-            {
-                if (span.EndMs <= timeMs)
-                {
-                    startMs = Math.Max(startMs, span.EndMs);
-                    continue;
-                }
-
-                endMs = Math.Min(endMs, span.StartMs);
-                if (span.ClosedMs is not null && !(nextClosed?.StartMs <= span.StartMs)) nextClosed = span;
-            }
+            if (window.Find(timeMs) is { } same) return Add(same.StartMs, same.EndMs, same.ClosedMs);
+            var index = window.spans.IndexAfter(timeMs);
+            if (index > 0) startMs = Math.Max(startMs, window.spans.All[index - 1].EndMs);
+            if (index == window.spans.All.Count) continue;
+            var next = window.spans.All[index];
+            endMs = Math.Min(endMs, next.StartMs);
+            if (next.ClosedMs is not null && !(nextClosed?.StartMs <= next.StartMs)) nextClosed = next;
         }
 
         if (timeMs >= untilMs) return Add(Math.Max(startMs, untilMs), endMs);
         // The span had no entries when it closed. It closed no later than the next closed span, so it takes that span's closing time.
         return nextClosed is null || timeMs < fromMs
-            ? null : Add(Math.Max(startMs, fromMs), Math.Min(endMs, untilMs), default, nextClosed.ClosedMs);
+            ? null : Add(Math.Max(startMs, fromMs), Math.Min(endMs, untilMs), nextClosed.ClosedMs);
     }
 
-    private void Evict(Bucket span)
+    private SpanBucket Add(long startMs, long endMs, long? closedMs = null)
     {
-        spans.Remove(span);
-        keptFromMs = Math.Max(keptFromMs, span.EndMs);
-    }
-
-    private Bucket Add(long startMs, long endMs, ReadOnlySpan<byte> state = default, long? closedMs = null)
-    {
-        Context.SpanEntries.Times.Clock = Context.Times.Clock;
-        var span = new Bucket(startMs, endMs,
-            state.IsEmpty
-                ? TopicWindows.Create(Context.SpanEntries) : TopicWindows.Load(Context.SpanEntries, state)) { ClosedMs = closedMs };
-        var place = spans.Count;
-        while (place > 0 && spans[place - 1].StartMs > startMs) place--;
-        spans.Insert(place, span);
-        if (closedMs is null) oldestEndMs = Math.Min(oldestEndMs, endMs);
+        var span = new SpanBucket(startMs, endMs, []) { ClosedMs = closedMs };
+        spans.Insert(span);
+        if (closedMs is not null) return span;
+        var place = open.Count;
+        while (place > 0 && open[place - 1].StartMs > startMs) place--;
+        open.Insert(place, span);
         return span;
     }
 
-    private void Drop(Bucket span)
+    private void Drop(SpanBucket span)
     {
         spans.Remove(span);
-        FindNext();
-    }
-
-    private void FindNext()
-    {
-        oldestEndMs = long.MaxValue;
-        correctionDueMs = long.MaxValue;
-        foreach (var span in spans)
-        {
-            if (span.ClosedMs is null) oldestEndMs = Math.Min(oldestEndMs, span.EndMs);
-            correctionDueMs = Math.Min(correctionDueMs, span.CorrectionDueMs ?? long.MaxValue);
-        }
+        open.Remove(span);
     }
 
     // Returns null if the item's time cannot be parsed.
@@ -340,30 +353,13 @@ internal sealed class SpanWindow : TopicWindow
         if (Plan.TimeSlot < 0) return Context.Times.SpanMs(null);
         var found = JsonSlice.Buffer(stackalloc JsonSlice[64], Plan.Locator.SlotCount);
         if (ItemValidator.Kind(item) != JsonTokenType.StartObject || !Context.TryLocate(item, found)) return null;
-        return ItemValidator.ReadTime(item, found[Plan.TimeSlot], out var time) is null ? Context.Times.SpanMs(time) : null;
+        if (ItemValidator.ReadTime(item, found[Plan.TimeSlot], out var time) is not null) return null;
+        return time is { IsUtc: false } && Topic.LacksTimeZone ? null : Context.Times.SpanMs(time);
     }
 
     private Rejection TooLate(long timeMs) => new(
         "late-entry",
-        $"The entry with event time {RecordTimestamp.Format(timeMs)} arrived after module \"{PipelineRules.ParseSpanName(Topic.Name).Module}\" "
-        + "was called for its window. Increase \"lateness\" to wait longer, or set \"late\": { \"correct\": ... } to call the module again.");
-
-    private sealed class Bucket(long startMs, long endMs, TopicWindow entries)
-    {
-        public long StartMs => startMs;
-        public long EndMs => endMs;
-        public TopicWindow Entries => entries;
-
-        /// <summary>When the module was first called for this span, or null if the span is still open.</summary>
-        public long? ClosedMs { get; set; }
-
-        /// <summary>When the module is called again for late entries, or null if there are none.</summary>
-        public long? CorrectionDueMs { get; set; }
-
-        /// <summary>The number of module calls for this span so far.</summary>
-        public int Revision { get; set; }
-
-        /// <summary>True if all entries are from warm records.</summary>
-        public bool IsWarm { get; set; }
-    }
+        $"The entry with event time {RecordTimestamp.Format(timeMs)} arrived more than {DurationText.Of(Configuration.CorrectionMs)} after module "
+        + $"\"{PipelineRules.ParseSpanName(Topic.Name).Module}\" was called for its window. "
+        + $"To accept such entries, increase \"late\": {{ \"correct\": ... }}.");
 }

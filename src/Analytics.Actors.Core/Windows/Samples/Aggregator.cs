@@ -10,56 +10,65 @@ internal enum CounterAnomaly { Glitch = 0, Reset = 1, Jump = 2, Stale = 3 }
 /// Computes one <see cref="Aggregation"/> of one key from its samples in time order. The result depends only on that sequence, and so not
 /// on the order in which the samples arrived.
 /// </summary>
-internal sealed class Aggregator(Aggregation definition)
+internal class Aggregator(Aggregation definition)
 {
     public const int AnomalyKinds = 4;
-    private const double HourMs = 3_600_000;
-
-    // How long the last reading of a silent counter is kept, so that the growth during an outage is not lost.
-    private const long CounterSilenceMaxMs = 31 * 24 * 3_600_000L;
-
-    // A device may round the first and last readings of a transaction to whole Wh, while its other readings have decimals.
-    private const double RoundingKwh = 0.001_001;
+    private protected const double HourMs = 3_600_000;
 
     private PeriodCells cells = new(0, []);
-    private long previousMs, coveredMs;
-
-    // A counter stores the time of its suspect reading here. A gauge stores how old its previous value was when another station handed it over.
-    // They share one field because every series of every key has an aggregator.
-    private long suspectOrAgeMs;
+    private long coveredMs;
 
     // A partial copy has only the cells from this period on. It reads the earlier cells from the original.
     private long cellsFrom = long.MinValue;
     private Aggregator? original;
 
-    // NaN means that there is none. A suspect is a counter reading that the next reading will either confirm or expose as a glitch.
-    private double previous = double.NaN, suspect = double.NaN, beforeReset = double.NaN;
-    private double peakRate;
-    private CounterSteps steps = CounterSteps.None;
-    private long[] anomalies = [];
+    private Cadence cadence;
 
-    public ReadOnlySpan<long> Anomalies => anomalies;
+    public virtual ReadOnlySpan<long> Anomalies => [];
 
     /// <summary>The time until which the last sample can still contribute to a period.</summary>
-    public long NeededUntilMs => double.IsNaN(previous) ? long.MinValue : Kind switch
+    public virtual long NeededUntilMs => double.IsNaN(Previous) ? long.MinValue : Kind switch
     {
         SeriesKind.State => long.MaxValue,
         SeriesKind.Gauge => HeldUntilMs,
-        SeriesKind.Counter => previousMs + CounterSilenceMaxMs,
-        _ => previousMs,
+        _ => PreviousMs,
     };
 
     /// <summary>
-    /// The earliest time that a later sample can change. Only a counter changes earlier periods, back to its last reading.
+    /// The earliest time that a later sample can change. Only a counter changes earlier periods, back to its last confirmed reading.
     /// </summary>
-    public long OpenFromMs => Kind == SeriesKind.Counter && !double.IsNaN(previous) ? previousMs : long.MaxValue;
+    public virtual long OpenFromMs => long.MaxValue;
 
-    public long SizeBytes => 120 + cells.Values.Length * sizeof(double);
+    public Cadence Cadence => cadence;
 
-    private long HeldUntilMs => previousMs - suspectOrAgeMs + definition.Sampling.MaxGapMs;
+    /// <summary>The periods that end after this time lack a value that the key is expected to send.</summary>
+    public virtual long AwaitedFromMs => cadence is { LastMs: not 0, IntervalMs: > 0 } ? cadence.LastMs + cadence.IntervalMs : long.MaxValue;
+
+    private protected Aggregation Definition => definition;
+
+    /// <summary>The last value, or NaN if there is none.</summary>
+    private protected double Previous { get; set; } = double.NaN;
+
+    private protected long PreviousMs { get; set; }
+
+    /// <summary>
+    /// A counter stores the time of its suspect reading here. A gauge stores how old its previous value was when another station handed it over.
+    /// They share one field because every series of every key has an aggregator.
+    /// </summary>
+    private protected long SuspectOrAgeMs { get; set; }
+
+    /// <summary>The time of the last sample that was taken.</summary>
+    private protected virtual long LastMs => PreviousMs;
+
+    public long SizeBytes => 160 + cells.Values.Length * sizeof(double);
+
+    private long HeldUntilMs => PreviousMs - SuspectOrAgeMs + definition.Sampling.MaxGapMs;
     private SeriesKind Kind => definition.Sampling.Kind;
     private bool IsLevel => Kind is SeriesKind.Gauge or SeriesKind.State;
-    private SeriesAggregate Aggregate => definition.Sampling.Aggregate;
+    private protected SeriesAggregate Aggregate => definition.Sampling.Aggregate;
+
+    public static Aggregator For(Aggregation definition) =>
+        definition.Sampling.Kind == SeriesKind.Counter ? new CounterAggregator(definition) : new Aggregator(definition);
 
     /// <inheritdoc cref="TrackAggregates.CloneFrom"/>
     public Aggregator CloneFrom(long timeMs, in Periods periods)
@@ -95,13 +104,14 @@ internal sealed class Aggregator(Aggregation definition)
         var timeMs = sample.TimeMs;
         var value = values[definition.Column];
         // A long span can begin before the settled samples. Its amount counts, but its other values are beyond the allowed lateness.
-        var isOutdated = !double.IsNaN(previous) && timeMs < (double.IsNaN(suspect) ? previousMs : suspectOrAgeMs);
+        var isOutdated = !double.IsNaN(Previous) && timeMs < LastMs;
         if (!double.IsNaN(value) && !isIdle && !isOutdated)
         {
             if (Kind == SeriesKind.Delta)
                 AddDelta(timeMs, value, definition.LengthColumn < 0 ? 0 : values[definition.LengthColumn], periods);
-            else if (Kind == SeriesKind.Counter) AddReading(timeMs, value, sample.Phase == SamplePhase.Start, periods);
-            else AddLevel(timeMs, value, periods);
+            else AddValue(sample, value, periods);
+            var isRegular = Kind != SeriesKind.State && definition.LengthColumn < 0;
+            if (isRegular) cadence = cadence.After(timeMs, periods.Axis.PeriodMs);
         }
 
         // Any message shows that the device is alive, so the period is 0 kW unless a measurement says otherwise.
@@ -109,24 +119,22 @@ internal sealed class Aggregator(Aggregation definition)
     }
 
     /// <summary>Ends the current run of samples at this time. Nothing is held or interpolated beyond it.</summary>
-    public void Interrupt(long timeMs, in Periods periods)
+    public virtual void Interrupt(long timeMs, in Periods periods)
     {
-        if (Kind == SeriesKind.Counter) ConfirmSuspect(periods);
-        else HoldUntil(timeMs, periods);
+        HoldUntil(timeMs, periods);
+        cadence = cadence with { LastMs = 0 };
         // Without a previous value, this time marks the end of a key that may return.
-        if (IsLevel && !double.IsNaN(previous)) previousMs = 0;
-        previous = double.NaN;
-        beforeReset = double.NaN;
+        if (IsLevel && !double.IsNaN(Previous)) PreviousMs = 0;
+        Previous = double.NaN;
     }
 
     /// <summary>Takes a sample that marks the arrival of the key from another station, or its departure.</summary>
-    public void HandOver(in Sample sample, ReadOnlySpan<double> values, in Periods periods)
+    public virtual void HandOver(in Sample sample, ReadOnlySpan<double> values, in Periods periods)
     {
         if (sample.Phase == SamplePhase.PeakRate)
         {
             var value = values[definition.Column];
-            if (Kind == SeriesKind.Counter && value > peakRate) peakRate = value;
-            if (Kind == SeriesKind.Gauge && value >= 0 && previousMs == sample.TimeMs) suspectOrAgeMs = (long)value;
+            if (Kind == SeriesKind.Gauge && value >= 0 && PreviousMs == sample.TimeMs) SuspectOrAgeMs = (long)value;
             return;
         }
 
@@ -136,22 +144,21 @@ internal sealed class Aggregator(Aggregation definition)
             return;
         }
 
-        // The next station judges a suspect reading, and has the levels of a period that begins with the departure.
-        suspect = double.NaN;
+        // The next station has the levels of a period that begins with the departure.
         Interrupt(sample.TimeMs, periods);
         if (!IsLevel) return;
-        previousMs = sample.TimeMs;
+        PreviousMs = sample.TimeMs;
         var period = periods.IndexOf(sample.TimeMs);
         if (periods.StartOf(period) == sample.TimeMs && !double.IsNaN(cells[period]))
             cells.At(period, periods.First) = double.NaN;
     }
 
-    /// <summary>Extends the last value of a gauge or state to this time.</summary>
-    public void HoldUntil(long timeMs, in Periods periods)
+    /// <summary>Extends the last value of a gauge or state to this time, and counts the last rise of a counter. No further sample may follow.</summary>
+    public virtual void HoldUntil(long timeMs, in Periods periods)
     {
-        if (double.IsNaN(previous) || !IsLevel) return;
+        if (double.IsNaN(Previous) || !IsLevel) return;
         var untilMs = Kind == SeriesKind.Gauge ? Math.Min(timeMs, HeldUntilMs) : timeMs;
-        Cover(previousMs, untilMs, previous, periods);
+        Cover(PreviousMs, untilMs, Previous, periods);
     }
 
     /// <summary>The value of a period, or NaN. A partial copy does not have all periods.</summary>
@@ -169,28 +176,21 @@ internal sealed class Aggregator(Aggregation definition)
     public void Rebase(in Periods from, in Periods to) =>
         cells = new PeriodCells(to.NearestTo(from.StartOf(cells.First)), [.. cells.Values]);
 
-    public AggregationState Save(in Periods periods) => new()
+    public virtual AggregationState Save(in Periods periods) => new()
     {
-        FirstPeriodMs = periods.StartOf(cells.First), Cells = { cells.Values.ToArray() }, PreviousMs = previousMs, Previous = previous,
-        Suspect = suspect, PeakRate = peakRate, BeforeReset = beforeReset, CoveredMs = coveredMs,
-        Anomalies = { anomalies.Take((int)CounterAnomaly.Stale) }, StaleSteps = anomalies.ElementAtOrDefault((int)CounterAnomaly.Stale),
-        Unchanged = steps.Unchanged, StepMs = steps.StepMs, Step = steps.Step, IsolatedSteps = steps.Isolated,
-        SuspectMs = IsLevel ? 0 : suspectOrAgeMs, PreviousAgeMs = IsLevel ? suspectOrAgeMs : 0,
+        FirstPeriodMs = periods.StartOf(cells.First), Cells = { cells.Values.ToArray() }, PreviousMs = PreviousMs, Previous = Previous,
+        Suspect = double.NaN, BeforeReset = double.NaN, CoveredMs = coveredMs, PreviousAgeMs = IsLevel ? SuspectOrAgeMs : 0,
+        ReportedMs = cadence.LastMs, IntervalMs = cadence.IntervalMs,
     };
 
-    public void Restore(AggregationState state, in Periods periods)
+    public virtual void Restore(AggregationState state, in Periods periods)
     {
         cells = new PeriodCells(periods.NearestTo(state.FirstPeriodMs), [.. state.Cells]);
-        previousMs = state.PreviousMs;
-        previous = state.Previous;
-        suspectOrAgeMs = IsLevel ? state.PreviousAgeMs : state.SuspectMs;
-        suspect = state.Suspect;
-        peakRate = state.PeakRate;
-        beforeReset = state.BeforeReset;
+        PreviousMs = state.PreviousMs;
+        Previous = state.Previous;
+        SuspectOrAgeMs = state.PreviousAgeMs;
+        cadence = new Cadence(state.ReportedMs, state.IntervalMs);
         coveredMs = state.CoveredMs;
-        anomalies = state.Anomalies.Count == 0 ? [] : [.. state.Anomalies, state.StaleSteps];
-        if (state.Unchanged > 0 || state.StepMs != 0)
-            steps = new CounterSteps(state.Unchanged, state.StepMs, state.Step, state.IsolatedSteps);
     }
 
     private double Scale(double cell, double lengthMs) => Aggregate switch
@@ -220,7 +220,7 @@ internal sealed class Aggregator(Aggregation definition)
     }
 
     private long FirstChangeable(long timeMs, in Periods periods) =>
-        periods.IndexOf((double.IsNaN(previous) ? timeMs : Math.Min(timeMs, previousMs)) - 1);
+        periods.IndexOf((double.IsNaN(Previous) ? timeMs : Math.Min(timeMs, PreviousMs)) - 1);
 
     private void AddDelta(long timeMs, double amount, double lengthMs, in Periods periods)
     {
@@ -228,82 +228,19 @@ internal sealed class Aggregator(Aggregation definition)
         else AddTo(periods.IndexOf(timeMs), amount, periods);
     }
 
-    private void AddLevel(long timeMs, double value, in Periods periods)
+    private protected virtual void AddValue(in Sample sample, double value, in Periods periods)
     {
+        var timeMs = sample.TimeMs;
         // A key that returns before its next sample begins one millisecond after its end, because an end sorts last.
-        if (double.IsNaN(previous) && timeMs == previousMs + 1) Cover(previousMs, timeMs, value, periods);
+        if (double.IsNaN(Previous) && timeMs == PreviousMs + 1) Cover(PreviousMs, timeMs, value, periods);
         HoldUntil(timeMs, periods);
-        previousMs = timeMs;
-        previous = value;
-        suspectOrAgeMs = 0;
+        PreviousMs = timeMs;
+        Previous = value;
+        SuspectOrAgeMs = 0;
         Combine(periods.IndexOf(timeMs), value, 0, periods);
     }
 
-    private void AddReading(long timeMs, double reading, bool isStart, in Periods periods)
-    {
-        if (definition.Layout.TracksTransactions && previous - reading is > 0 and < RoundingKwh) reading = previous;
-        if (!double.IsNaN(suspect) && IsPlausible(previousMs, previous, timeMs, reading))
-        {
-            Count(CounterAnomaly.Glitch);
-            suspect = double.NaN;
-        }
-
-        ConfirmSuspect(periods);
-        // A register that was zero for several readings and then returns to its level has not been reset.
-        if (previous == 0 && reading >= beforeReset && RateOf(reading, timeMs - previousMs) > 10 * peakRate && peakRate > 0)
-            previous = beforeReset;
-        if (reading > 0) beforeReset = double.NaN;
-
-        if (IsPlausible(previousMs, previous, timeMs, reading))
-        {
-            Grow(previousMs, timeMs, reading - previous, periods);
-            steps = steps.After(timeMs, reading - previous, periods.Axis.PeriodMs, out var isStale);
-            if (isStale) Count(CounterAnomaly.Stale);
-        }
-        else if (!double.IsNaN(previous) && !isStart)
-        {
-            suspectOrAgeMs = timeMs;
-            suspect = reading;
-            return;
-        }
-
-        previousMs = timeMs;
-        previous = reading;
-    }
-
-    // After a reset, the new reading is growth from zero if the counter has grown about that fast before. Otherwise another meter was
-    // installed.
-    private void ConfirmSuspect(in Periods periods)
-    {
-        if (double.IsNaN(suspect)) return;
-        var isReset = suspect < previous;
-        Count(isReset ? CounterAnomaly.Reset : CounterAnomaly.Jump);
-        var isFromZero = suspect > 0 && suspect < previous / 2
-            && RateOf(suspect, suspectOrAgeMs - previousMs) <= Math.Min(definition.RateMax, 2 * peakRate);
-        Grow(previousMs, suspectOrAgeMs, isFromZero ? suspect : 0, periods);
-        beforeReset = isReset ? previous : double.NaN;
-        previousMs = suspectOrAgeMs;
-        previous = suspect;
-        suspect = double.NaN;
-    }
-
-    private bool IsPlausible(long fromMs, double from, long toMs, double to) =>
-        to >= from && RateOf(to - from, toMs - fromMs) <= definition.RateMax;
-
-    // The floor keeps the resolution of a meter from looking like a jump between two close readings.
-    private double RateOf(double increase, long ms) =>
-        increase * HourMs / Math.Max(ms, definition.Layout.TracksTransactions ? 60_000 : 1_000);
-
-    private void Grow(long fromMs, long toMs, double increase, in Periods periods)
-    {
-        var rate = RateOf(increase, toMs - fromMs);
-        peakRate = Math.Max(peakRate, rate);
-        if (Aggregate == SeriesAggregate.Max) Cover(fromMs, toMs, rate, periods);
-        else if (toMs > fromMs) Cover(fromMs, toMs, increase / (toMs - fromMs), periods);
-        else if (increase > 0) AddTo(periods.IndexOf(toMs - 1), increase, periods);
-    }
-
-    private void Cover(long fromMs, long untilMs, double level, in Periods periods)
+    private protected void Cover(long fromMs, long untilMs, double level, in Periods periods)
     {
         if (periods.Last < long.MaxValue) untilMs = Math.Min(untilMs, periods.StartOf(periods.Last + 1));
         if (untilMs <= fromMs) return;
@@ -342,12 +279,5 @@ internal sealed class Aggregator(Aggregation definition)
         }
     }
 
-    private void AddTo(long period, double amount, in Periods periods) => Combine(period, amount, 1, periods);
-
-    // The array is replaced, because a clone shares it.
-    private void Count(CounterAnomaly anomaly)
-    {
-        anomalies = anomalies.Length == 0 ? new long[AnomalyKinds] : [.. anomalies];
-        anomalies[(int)anomaly]++;
-    }
+    private protected void AddTo(long period, double amount, in Periods periods) => Combine(period, amount, 1, periods);
 }

@@ -53,7 +53,7 @@ internal struct PeriodCells(long first, double[] values)
         var isUnused = values.Length == 0 || first + values.Length <= keptFrom;
         var (from, until) = isUnused
             ? (period, period + 1) : (Math.Min(Math.Max(first, keptFrom), period), Math.Max(first + values.Length, period + 1));
-        var spare = 1 + (until - from) / 32;
+        var spare = 1 + (until - from) / 64;
         if (!isUnused && period < first) from = Math.Max(keptFrom, from - spare);
         else until += spare;
 

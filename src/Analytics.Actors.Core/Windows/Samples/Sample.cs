@@ -69,6 +69,8 @@ internal sealed class SampleList(int width)
 
     public Span<double> Add(in Sample sample) => Insert(Count, sample);
 
+    public void ReplaceLast(in Sample sample) => samples[Count - 1] = sample;
+
     public void RemoveAt(int index)
     {
         Move(index + 1, index);

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
@@ -34,6 +35,7 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
 
     // The devices of a station number their items independently, so the device is part of an id.
     private readonly FieldLocator? device = topic.Lookup is null ? null : new FieldLocator(topic.StationPaths);
+    private readonly HashSet<uint> keysAhead = [];
     private Handover handover;
 
     // For each column, the index of its value in a device sample, or -1.
@@ -52,6 +54,9 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
     /// <summary>The key of each sample. It is empty for the row series.</summary>
     public List<string> Keys { get; } = [];
 
+    /// <summary>For the keys that the current record has named so far, the time before which their samples are late.</summary>
+    public Dictionary<string, long> Horizons { get; } = new(StringComparer.Ordinal);
+
     /// <summary>True if a device has repeated the item because it moved to another station.</summary>
     public bool IsHandover => handover.Kind > HandoverKind.Part;
 
@@ -60,6 +65,7 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
     public Rejection? Read(ReadOnlySpan<byte> item, long recordMs, bool isFirst = true)
     {
         if (isFirst) resolved = null;
+        if (isFirst) keysAhead.Clear();
         Samples.Clear();
         Keys.Clear();
         Array.Clear(lists);
@@ -81,6 +87,7 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
             // A version without values is stored, because it cancels the other versions of its id.
             var isVersion = Samples[Samples.Count - 1].Id != 0 && (index >= 0 || layout.HasRowSeries);
             if (ReadValues(item, values, timeMs, index, keyCount, out var hasValue) is { } badValue) return badValue;
+            if (keyCount == 0 && !isVersion && !IsHandover) IdentifySession(item, values, recordMs);
             hasValue |= sample.Phase is SamplePhase.End or SamplePhase.Suspend || (layout.TracksTransactions && index >= 0);
             hasAnyValue |= hasValue;
             if (hasValue || isVersion) Keys.Add(key);
@@ -156,17 +163,26 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
         if (time is not { } own) return null;
         timeMs = own.IsUtc || times.Clock.IsFixed ? times.UtcOf(own) : ResolveLocal(item, own);
         if (!times.IsAhead(timeMs)) return null;
+        // Two samples with the record's time would count as one.
+        if (!keysAhead.Add(KeyHashOf(item)))
+            return new Rejection("time-ahead", "The record has several samples of one key that are more than \"maxAhead\" in the future.");
         times.WarnAhead(timeMs);
         timeMs = recordMs;
         replacedTime = "the item's time is more than \"maxAhead\" in the future";
         return null;
     }
 
+    private uint KeyHashOf(ReadOnlySpan<byte> item)
+    {
+        var hash = 0u;
+        foreach (var slot in layout.KeySlots) hash = unchecked(hash * 31 + Checksum.Of(found[slot].Of(item)));
+        return hash;
+    }
+
     // In the repeated hour of autumn, the same local time for another key is the same instant. For the same key, it is the other instant.
     private long ResolveLocal(ReadOnlySpan<byte> item, in ParsedTime time)
     {
-        var key = 0u;
-        foreach (var slot in layout.KeySlots) key = unchecked(key * 31 + Checksum.Of(found[slot].Of(item)));
+        var key = KeyHashOf(item);
         if (resolved is not { } known || known.LocalMs != time.Ms || known.Key == key) resolved = known = (time.Ms, times.UtcOf(time), key);
         return known.UtcMs;
     }
@@ -184,10 +200,25 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
     private Sample WithId(in Sample sample, ReadOnlySpan<byte> item, int index, long recordMs)
     {
         if (layout.IdSlot < 0 || !found[layout.IdSlot].HasValue || IsHandover) return sample;
+        return sample with { Id = IdOf(item, TextOf(found[layout.IdSlot].Of(item)), index), VersionMs = recordMs };
+    }
+
+    // Without a key, two sessions can have the same start. A session without an id is therefore a repeat only if its values are equal too.
+    private void IdentifySession(ReadOnlySpan<byte> item, ReadOnlySpan<double> values, long recordMs)
+    {
+        var hasAmount = false;
+        foreach (var column in layout.SessionColumns) hasAmount |= !double.IsNaN(values[column]);
+        if (!hasAmount) return;
+        var sample = Samples[Samples.Count - 1];
+        byte[] content = [.. BitConverter.GetBytes(sample.TimeMs), .. MemoryMarshal.AsBytes(values)];
+        Samples.ReplaceLast(sample with { Id = IdOf(item, content, 0), VersionMs = recordMs });
+    }
+
+    private long IdOf(ReadOnlySpan<byte> item, ReadOnlySpan<byte> id, int index)
+    {
         Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
-        var id = TextOf(found[layout.IdSlot].Of(item));
         SHA256.HashData(device is null ? id : [.. TextOf(device.First(item).Of(item)), 0, .. id], hash);
-        return sample with { Id = (BinaryPrimitives.ReadInt64LittleEndian(hash) + 2L * index) | 1, VersionMs = recordMs };
+        return (BinaryPrimitives.ReadInt64LittleEndian(hash) + 2L * index) | 1;
     }
 
     private Rejection? ReadKey(ReadOnlySpan<byte> item, int index, int keyCount, out string key)

@@ -60,7 +60,8 @@ internal sealed class SampleSet(SampleBuffers buffers)
     }
 
     /// <summary>Settles old samples, and drops the keys that have no data in the periods. Returns true if a key was dropped.</summary>
-    public bool Settle(long horizonMs, in Periods periods)
+    /// <param name="finalUntilMs">No later sample is settled.</param>
+    public bool Settle(in Horizon horizon, long finalUntilMs, in Periods periods)
     {
         var count = Tracks.Count;
         found = null;
@@ -68,6 +69,7 @@ internal sealed class SampleSet(SampleBuffers buffers)
         for (var index = count - 1; index >= 0; index--)
         {
             var track = Tracks.GetValueAtIndex(index);
+            var horizonMs = Math.Min(horizon.Of(track), finalUntilMs);
             track.Settle(horizonMs, periods, byId is null ? null : id => byId.Remove(id));
             Count += track.Recent.SampleCount;
             if (track.EndsBefore(Math.Min(horizonMs, periods.StartOf(periods.First - 1)))) Tracks.RemoveAt(index);
@@ -144,5 +146,19 @@ internal sealed class SampleSet(SampleBuffers buffers)
 
         public int Compare(string? left, string? right) =>
             left!.Length != right!.Length ? left.Length - right.Length : string.CompareOrdinal(left, right);
+    }
+}
+
+/// <summary>Decides which samples are late. A key's own newest sample counts, so that no other key makes it late for a period of the window.</summary>
+/// <param name="NewestMs">The time of the station's newest sample.</param>
+/// <param name="WindowStartMs">The start of the window's oldest period.</param>
+internal readonly record struct Horizon(long NewestMs, long WindowStartMs, long LatenessMs)
+{
+    /// <summary>Returns the time before which the samples of a key are late.</summary>
+    /// <param name="track">Null for a key without samples.</param>
+    public long Of(SampleTrack? track)
+    {
+        var referenceMs = Math.Max(track?.NewestMs ?? long.MinValue, WindowStartMs + LatenessMs);
+        return Math.Min(referenceMs, NewestMs) - LatenessMs;
     }
 }

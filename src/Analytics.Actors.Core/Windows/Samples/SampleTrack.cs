@@ -69,6 +69,21 @@ internal sealed class SampleTrack(string key, SampleBuffers buffers)
     /// </summary>
     public Aggregator?[] Aggregate(long untilMs, in Periods periods)
     {
+        var all = Collect(untilMs, periods);
+        AggregatedUntilMs = NewestMs;
+        OpenFromMs = long.MaxValue;
+        foreach (var aggregator in all)
+        {
+            OpenFromMs = Math.Min(OpenFromMs, aggregator?.OpenFromMs ?? long.MaxValue);
+            aggregator?.HoldUntil(untilMs, periods);
+        }
+
+        return all;
+    }
+
+    /// <summary>Returns copies of the aggregators after all samples.</summary>
+    public Aggregator?[] Collect(long untilMs, in Periods periods)
+    {
         var through = cached is null ? null : Recent.UnchangedThrough;
         var oldestMs = Recent.Count == 0 ? untilMs : Recent.OldestMs;
         if (through is null) cached = settled.CloneFrom(oldestMs, periods);
@@ -91,14 +106,6 @@ internal sealed class SampleTrack(string key, SampleBuffers buffers)
 
         all ??= cached.Clone();
         Recent.UnchangedThrough = through;
-        AggregatedUntilMs = NewestMs;
-        OpenFromMs = long.MaxValue;
-        foreach (var aggregator in all.All)
-        {
-            OpenFromMs = Math.Min(OpenFromMs, aggregator?.OpenFromMs ?? long.MaxValue);
-            aggregator?.HoldUntil(untilMs, periods);
-        }
-
         return all.All;
     }
 

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
@@ -11,7 +12,8 @@ namespace Analytics.Actors.Core.Windows.Samples;
 
 /// <summary>
 /// A grid that is computed from samples, for a topic whose series have a <c>kind</c>. The station's watermark is the time of its newest
-/// sample, and advances with processing time while the station is idle. A period closes when the watermark passes its end.
+/// sample, and advances with processing time while the station is idle. A period closes when the watermark has passed its end, and no
+/// key is awaited (<see cref="PeriodWait"/>).
 /// </summary>
 /// <remarks>Invariants: Within the allowed lateness, the grid does not depend on the order or on repeats of samples. The increases of a
 /// counter add up to its growth. The input holds closed periods only. A sample is journaled, so that a checkpoint does not rewrite the
@@ -37,6 +39,10 @@ internal sealed class SampleWindow : TopicWindow
     private Periods periods;
     private long newestMs = Never, oldestMs = long.MaxValue, arrivedMs, closedUntilMs = Never;
     private long[] reported = [];
+
+    // The watermark until which the next period waits for a key. The key is not stored, and only saves repeated searches.
+    private long awaitedUntilMs = Never;
+    private string? awaitedKey;
 
     // A late sample has changed a closed period since the last period closed.
     private bool isCorrected;
@@ -70,7 +76,7 @@ internal sealed class SampleWindow : TopicWindow
     public override WindowTimer TimerKind => CloseTimer;
 
     public override long DueMs =>
-        IsEmpty || closedUntilMs >= ClosableUntilMs ? DueTimes.Never : IdleSinceMs + WindowTimer.IdleDelayMs + IdleWaitMs;
+        IsEmpty || closedUntilMs >= ClosableUntilMs ? DueTimes.Never : IdleSinceMs + WindowTimer.IdleDelayMs + Math.Max(IdleWaitMs, AwaitedMs);
 
     private SampleLayout Layout => Context.Samples.Buffers.Layout;
 
@@ -97,6 +103,10 @@ internal sealed class SampleWindow : TopicWindow
     private long FinalUntilMs => Layout.SessionColumns.Length == 0 ? long.MaxValue
         : closedUntilMs == Never ? Never : periods.StartOf(Shown.First + Topic.Window - SessionSeries.ProvisionalPeriodsOf(Topic));
 
+    private long AwaitedMs => awaitedUntilMs == Never ? Never : awaitedUntilMs - newestMs;
+
+    private Horizon Horizon => new(newestMs, periods.StartOf(Shown.First), Topic.LatenessMs);
+
     // The periods of the input.
     private Periods Shown => periods with
     {
@@ -115,17 +125,19 @@ internal sealed class SampleWindow : TopicWindow
         Context.Times.Begin(recordTimeMs, nowMs);
         List<RejectedItem>? rejected = null;
         // All items of a record are judged by the watermark before it, so that a record can hold a long history in any order.
-        var horizonMs = IsEmpty ? Never : newestMs - Topic.LatenessMs;
-        if (samples.Count >= SamplesMax) Settle(FinalUntilMs);
+        Horizon? horizon = IsEmpty ? null : Horizon;
+        // A full window keeps nothing for the keys that have fallen behind.
+        if (samples.Count >= SamplesMax) Settle(FinalUntilMs, Horizon with { WindowStartMs = newestMs });
         var isFull = samples.Count >= SamplesMax;
         var isChanged = false;
         var keepsInput = HasCachedShape && !isFull;
         var reader = Context.Samples;
+        reader.Horizons.Clear();
         for (var index = 0; index < input.Count; index++)
         {
             var reason = input.Samples.IsEmpty
                 ? reader.Read(input.Items[index].Span, recordTimeMs, isFirst: index == 0) : reader.Read(input.Samples[index], recordTimeMs);
-            reason ??= Check(reader, horizonMs);
+            reason ??= Check(reader, horizon);
             if (reason is null && isFull && !reader.IsHandover)
             {
                 isChanged |= AdvanceWatermark(reader, nowMs);
@@ -146,7 +158,8 @@ internal sealed class SampleWindow : TopicWindow
         if (isChanged)
         {
             if (!keepsInput) MarkChanged();
-            if (newestMs >= NextEndMs) CloseUntil(IsComplete(newestMs) ? newestMs : newestMs - 1);
+            var isAwaited = awaitedKey is not null && newestMs < awaitedUntilMs;
+            if (newestMs >= NextEndMs && !isAwaited) CloseComplete(IsComplete(newestMs) ? newestMs : newestMs - 1, limitMs: long.MaxValue);
             // An outdated grid would occupy memory for the rest of the period.
             else if (!keepsInput && Topic.TriggersOnPeriod) grid.Clear();
         }
@@ -159,8 +172,9 @@ internal sealed class SampleWindow : TopicWindow
         // The last period can be due after the ttl. A call for it would have no input.
         if (Expire(clockMs)) return new WindowChange(true, []);
         var idleMs = clockMs - IdleSinceMs - WindowTimer.IdleDelayMs;
-        CloseUntil(Math.Min(ClosableUntilMs, newestMs + idleMs));
-        return new WindowChange(true, []) { Triggers = HasInput && (!isWarm || IsOnClock) };
+        var closedBeforeMs = closedUntilMs;
+        CloseComplete(newestMs + idleMs, ClosableUntilMs);
+        return new WindowChange(true, []) { Triggers = closedUntilMs != closedBeforeMs && HasInput && (!isWarm || IsOnClock) };
     }
 
     public override bool MayBeOutdated(long nowMs) => !IsEmpty && nowMs - newestMs > Topic.TtlMs;
@@ -172,6 +186,7 @@ internal sealed class SampleWindow : TopicWindow
         newestMs = Never;
         oldestMs = long.MaxValue;
         closedUntilMs = Never;
+        StopWaiting();
         reported = [];
         grid.Clear();
         journal.RequireSnapshot();
@@ -211,6 +226,7 @@ internal sealed class SampleWindow : TopicWindow
         oldestMs = state.NewestMs + state.OldestMs;
         closedUntilMs = periods.Floor(state.NewestMs + state.ClosedUntilMs);
         reported = [.. state.Reported];
+        awaitedUntilMs = state.HasAwaitedUntilMs ? state.NewestMs + state.AwaitedUntilMs : Never;
         isCorrected = state.Corrected;
         intervalSeconds = state.IntervalSeconds;
         isWarm = state.Warm;
@@ -220,7 +236,7 @@ internal sealed class SampleWindow : TopicWindow
             .Select(level => level == 0 ? state.Journal.ToByteArray() : extraRow?.Invoke(level) ?? []);
         samples.Restore(snapshot, levels, journal, periods);
         journal.ScaleTo(snapshot.CalculateSize());
-        Settle(FinalUntilMs);
+        Settle(FinalUntilMs, Horizon);
         MarkChanged();
     }
 
@@ -300,6 +316,7 @@ internal sealed class SampleWindow : TopicWindow
         }
 
         if (!reader.IsHandover && Context.Times.IsTooOld(reachMs)) return false;
+        if (key == awaitedKey) awaitedKey = null;
         var isNewest = reachMs > newestMs;
         if (isNewest && Layout.HasCounter) intervalSeconds = SecondsSincePrevious(key, reachMs);
 
@@ -343,7 +360,7 @@ internal sealed class SampleWindow : TopicWindow
     private int SecondsSincePrevious(string key, long timeMs) =>
         (int)((timeMs - Math.Max(samples.Find(key)?.NewestMs ?? Never, timeMs - periods.Axis.PeriodMs)) / 1_000);
 
-    private Rejection? Check(SampleReader read, long horizonMs)
+    private Rejection? Check(SampleReader read, Horizon? horizon)
     {
         var keyCount = samples.Tracks.Count;
         for (var index = 0; index < read.Keys.Count; index++)
@@ -355,14 +372,18 @@ internal sealed class SampleWindow : TopicWindow
             // Only amounts can be added to periods whose other samples are settled.
             var reachMs = read.Buffers.ReachOf(
                 Layout.HasOnlyAmounts(values) ? samples.Inherit(read.Samples[index], values) : read.Samples[index], values);
+            var track = samples.Find(read.Keys[index]);
+            ref var horizonMs = ref CollectionsMarshal.GetValueRefOrAddDefault(read.Horizons, read.Keys[index], out var isKnown);
+            if (!isKnown) horizonMs = horizon?.Of(track) ?? Never;
             if (reachMs < horizonMs)
             {
                 var excess = Topic.LatenessMs > 0 ? $"more than {DurationText.Of(Topic.LatenessMs)} " : "";
-                return Late(reachMs, $"is {excess}older than the station's newest sample ({RecordTimestamp.Format(newestMs)}). "
+                var reference = RecordTimestamp.Format(horizonMs + Topic.LatenessMs);
+                return Late(reachMs, $"is {excess}older than the newest sample of its key, or than the window ({reference}). "
                     + "Increase \"lateness\" to accept such samples.");
             }
 
-            if (reachMs <= samples.Find(read.Keys[index])?.SettledMs)
+            if (reachMs <= track?.SettledMs)
                 return Late(reachMs, "belongs to a period that was finalized before \"lateness\" was increased.");
         }
 
@@ -375,6 +396,25 @@ internal sealed class SampleWindow : TopicWindow
     // fires.
     private bool IsComplete(long timeMs) => periods.Floor(timeMs) != timeMs || samples.Tracks.Values.All(track => track.NewestMs >= timeMs);
 
+    private void CloseComplete(long watermarkMs, long limitMs)
+    {
+        // The window is empty before its first record, so that record closes at least the periods before its oldest sample.
+        var closedMs = closedUntilMs == Never ? periods.Floor(Math.Min(oldestMs, watermarkMs)) : closedUntilMs;
+        var kept = periods with { First = periods.IndexOf(closedMs) - Topic.Window };
+        var wait = Topic.ClosesByClock ? new PeriodWait(watermarkMs) : PeriodWait.Of(samples, kept, closedMs, newestMs, watermarkMs);
+        // A period that has waited gets its own call, because a module may look only at the newest period.
+        if (awaitedUntilMs != Never) limitMs = Math.Min(limitMs, NextEndMs);
+        CloseUntil(Math.Min(wait.CompleteUntilMs, limitMs));
+        StopWaiting();
+        if (wait.CompleteUntilMs <= closedUntilMs) (awaitedUntilMs, awaitedKey) = (wait.OverdueMs, wait.Key);
+    }
+
+    private void StopWaiting()
+    {
+        awaitedUntilMs = Never;
+        awaitedKey = null;
+    }
+
     private void CloseUntil(long watermarkMs)
     {
         var untilMs = periods.Floor(watermarkMs);
@@ -384,14 +424,14 @@ internal sealed class SampleWindow : TopicWindow
         var finalUntilMs = FinalUntilMs;
         closedUntilMs = untilMs;
         isCorrected = false;
-        Settle(finalUntilMs);
+        Settle(finalUntilMs, Horizon);
         MarkChanged();
         if (Layout.HasCounter && HasInput) ReportAnomalies();
     }
 
-    private void Settle(long finalUntilMs)
+    private void Settle(long finalUntilMs, Horizon horizon)
     {
-        if (samples.Settle(Math.Min(newestMs - Topic.LatenessMs, finalUntilMs), Shown)) journal.RequireSnapshot();
+        if (samples.Settle(horizon, finalUntilMs, Shown)) journal.RequireSnapshot();
         // Earlier periods are no longer stored. If the window is enlarged, they must be missing values and not idle periods.
         if (Array.Exists(Layout.Series, series => series.IsZeroWhenIdle) && finalUntilMs != Never)
             oldestMs = Math.Max(oldestMs, Math.Min(finalUntilMs, periods.StartOf(Shown.First)));
@@ -435,15 +475,17 @@ internal sealed class SampleWindow : TopicWindow
         MarkChanged();
     }
 
-    private byte[] FirstRow(ReadOnlyMemory<byte> entries, SampleSnapshot? snapshot) => new WindowState
+    private byte[] FirstRow(ReadOnlyMemory<byte> entries, SampleSnapshot? snapshot)
     {
-        Sampled = new SampledState
+        var state = new SampledState
         {
             NewestMs = newestMs, ArrivedMs = arrivedMs, ClosedUntilMs = closedUntilMs - newestMs, OldestMs = oldestMs - newestMs,
             Reported = { reported },
             Journal = UnsafeByteOperations.UnsafeWrap(entries), Snapshot = snapshot, Corrected = isCorrected,
             IntervalSeconds = intervalSeconds,
             Warm = isWarm,
-        },
-    }.ToByteArray();
+        };
+        if (awaitedUntilMs != Never) state.AwaitedUntilMs = AwaitedMs;
+        return new WindowState { Sampled = state }.ToByteArray();
+    }
 }

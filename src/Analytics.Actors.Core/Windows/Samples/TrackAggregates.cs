@@ -4,7 +4,7 @@ namespace Analytics.Actors.Core.Windows.Samples;
 internal sealed class TrackAggregates(Aggregator?[] all)
 {
     public TrackAggregates(SampleLayout layout, bool isKeyed)
-        : this([.. layout.Aggregations.Select(each => each.IsKeyed == isKeyed || each.IsRowTotal ? new Aggregator(each) : null)]) { }
+        : this([.. layout.Aggregations.Select(each => each.IsKeyed == isKeyed || each.IsRowTotal ? Aggregator.For(each) : null)]) { }
 
     public Aggregator?[] All => all;
 

@@ -18,8 +18,8 @@ internal static class FieldsShape
     public static InputFragment? Shape(WindowPlan plan, ReadOnlySpan<Entry> entries)
     {
         var topic = plan.Topic;
-        // A module that is called for an event-time window always receives lists, even for a single entry.
-        if (entries.Length == 1 && !(topic.Pad && topic.Window > 1) && !topic.IsSpanContent) return ShapeOne(plan, entries[0].Item);
+        // An event-time window has lists too, because it can hold many entries.
+        if (topic.Window == 1 && entries.Length == 1) return ShapeOne(plan, entries[0].Item);
         var columns = new ListColumns(plan);
         foreach (ref readonly var entry in entries) columns.Add(entry.TimeMs, entry.Item);
         return columns.ToFragment();

@@ -12,12 +12,13 @@ internal sealed class RestoredFragment : InputFragment
     private readonly JsonFragment fields;
     private readonly Func<string, MeasuredSeries?>? findMeasured;
 
-    private RestoredFragment(JsonFragment fields, FragmentForm form, int? filledPeriods, Func<string, MeasuredSeries?>? findMeasured)
+    private RestoredFragment(JsonFragment fields, FragmentForm form, int? filledPeriods, Range[] filledRanges, Func<string, MeasuredSeries?>? findMeasured)
     {
         this.fields = fields;
         this.findMeasured = findMeasured;
         Form = form;
         FilledPeriods = filledPeriods;
+        FilledRanges = filledRanges;
     }
 
     public override IReadOnlyList<string> Names => fields.Names;
@@ -26,6 +27,8 @@ internal sealed class RestoredFragment : InputFragment
 
     internal override int? FilledPeriods { get; }
 
+    internal override IReadOnlyList<Range> FilledRanges { get; }
+
     internal override FragmentForm Form { get; }
 
     // Null if the fields are no grid. A topic can have become a grid after its fields were stored.
@@ -33,10 +36,11 @@ internal sealed class RestoredFragment : InputFragment
 
     /// <param name="findMeasured">Returns a series of a grid without the values that were filled in.</param>
     public static InputFragment Of(
-        JsonFragment fields, FragmentForm form, IDeviceProtocol protocol, int? filledPeriods = null, Func<string, MeasuredSeries?>? findMeasured = null)
+        JsonFragment fields, FragmentForm form, IDeviceProtocol protocol, int? filledPeriods = null, Range[]? filledRanges = null,
+        Func<string, MeasuredSeries?>? findMeasured = null)
     {
         if (form.IsView && protocol.RestoreView(fields) is { } view) return view;
-        return new RestoredFragment(fields, form, filledPeriods, findMeasured);
+        return new RestoredFragment(fields, form, filledPeriods, filledRanges ?? [], findMeasured);
     }
 
     public override ReadOnlyMemory<byte> GetJson(string name) => fields.GetJson(name);

@@ -24,6 +24,7 @@ internal static class ItemValidator
         out ParsedTime? time)
     {
         var reason = Check(context, ref item, index, ref rejected, out device, out time);
+        if (reason is null && time is { IsUtc: false } && context.Topic.LacksTimeZone) return WithoutZone;
         if (reason is null && context.Plan.LocalTimeSlots.Length > 0) ConvertTimes(context.Plan, context.Times.Clock, ref item, ref device);
         if (reason is null) return context.Topic.Tariff is null ? null : TariffPositions.Check(context, item.Span);
         if (NullKeys.Remove(context.Plan, item.Span) is not { } withoutNullKeys) return reason;
@@ -128,6 +129,9 @@ internal static class ItemValidator
         : null;
 
     public static readonly Rejection NotJson = new("not-json", "The item is not valid JSON.");
+
+    private static readonly Rejection WithoutZone = new(
+        "bad-time", $"The item's time has no offset, and the pipeline has no time zone. {TimeZoneNeeds.Remedy}, and replay the dead letter.");
 
     /// <summary>Reads an item's event time. A placeholder for "no time" yields null. Any other value must be a valid timestamp.</summary>
     public static Rejection? ReadTime(ReadOnlySpan<byte> json, JsonSlice slice, out ParsedTime? time)

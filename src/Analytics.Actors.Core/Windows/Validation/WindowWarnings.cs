@@ -38,12 +38,6 @@ internal record struct WindowWarnings
     /// <summary>The probable cause of the repeated times, if there is evidence for one.</summary>
     public string? RepeatedHint;
 
-    /// <summary>The number of rows that contain a key twice.</summary>
-    public int SameKey;
-
-    /// <summary>The suggested fix for duplicate keys. See <see cref="GridAdvice"/>.</summary>
-    public string? SameKeyHint;
-
     /// <summary>The number of rows without keys and values.</summary>
     public int EmptyRows;
 
@@ -128,8 +122,6 @@ internal record struct WindowWarnings
         if (Repeated > 0)
             yield return ("repeated-time", $"were dropped in favor of another record with the same timestamp ({station} {FormatTime(RepeatedMs)})"
                 + (RepeatedHint is null ? "" : $". {RepeatedHint}"), Repeated);
-        if (SameKey > 0)
-            yield return ("same-key", $"contained the same key twice, and the last value was used ({station}). {SameKeyHint}", SameKey);
         if (EmptyRows > 0) yield return ("no-keys", $"with no {AbsentField} and no values were skipped", EmptyRows);
         if (OutOfRange > 0) yield return ("beyond", $"with numbers below \"min\" or above \"max\" were applied without those numbers ({station})", OutOfRange);
         if (OtherUnit > 0)
@@ -178,7 +170,7 @@ internal record struct WindowWarnings
 
     /// <summary>True if this kind of warning may call for a change to the pipeline.</summary>
     public static bool SuggestsConfigChange(string kind) =>
-        kind is "other-unit" or "finer" or "probable-counter" or "partial" or "same-key" or "tariff-positions" or "late-session"
+        kind is "other-unit" or "finer" or "probable-counter" or "partial" or "tariff-positions" or "late-session"
             or MissingSeriesKind or ErasedKind;
 
     private static string FormatTime(long localMs)

@@ -21,7 +21,7 @@ internal static class FailedCalls
     // Each topic of a module has its own windows.
     private const int SupersededMax = 4;
 
-    /// <summary>Handles a final outcome. If the call has become a dead letter, returns the reference for its dependents.</summary>
+    /// <summary>Handles a final outcome. If the call has failed or was skipped because of a failure, returns the reference for its dependents.</summary>
     /// <param name="isAborted">True if the node has failed the call, and not the module.</param>
     public static FailedDependency? Record(Station station, ModuleConfiguration module, Trigger trigger, in CallOutcome outcome, bool isAborted, long nowMs)
     {
@@ -56,7 +56,7 @@ internal static class FailedCalls
         !pipeline.Plans.ReadersOf(module.OutputTopic).IsEmpty
         && pipeline.Topics[module.OutputTopic] is not { Mode: UpdateMode.Append, Shape: ShapeKind.Flat or ShapeKind.Fields, Window: 1 };
 
-    private static FailedDependency? Keep(Station station, ModuleConfiguration module, Trigger trigger, in CallOutcome outcome, bool isAborted, long nowMs)
+    private static FailedDependency Keep(Station station, ModuleConfiguration module, Trigger trigger, in CallOutcome outcome, bool isAborted, long nowMs)
     {
         var outputs = station.Context.Outputs;
         // A consumer learns of any other failure from the upload of its batch.
@@ -67,7 +67,7 @@ internal static class FailedCalls
         if (!outputs.Settings.HasStore)
         {
             if (isPublished) outputs.Reject(notice);
-            return null;
+            return new FailedDependency { Topic = module.OutputTopic };
         }
 
         var windows = WindowsOf(module.Name, trigger.Span, trigger.Batches);

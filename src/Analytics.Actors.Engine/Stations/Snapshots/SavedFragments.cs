@@ -18,6 +18,8 @@ internal static class SavedFragments
     {
         saved.Json = fragment.Saved;
         if (fragment.FilledPeriods is { } filled) saved.FilledPeriods = filled;
+        saved.FilledRanges.Add(fragment.FilledRanges.SelectMany(range => (int[])[range.Start.Value, range.End.Value]));
+        saved.UtcOffsetMs = fragment.Form.UtcOffsetMs;
         saved.Measured = MeasuredOf(fragment, saved.Topic, forecast);
     }
 
@@ -55,7 +57,7 @@ internal static class SavedFragments
 
     public static CapturedTopic LoadTopic(Core.Protocol.CapturedTopic saved, PipelineConfiguration pipeline)
     {
-        var fragment = Load(saved, FragmentForm.Of(pipeline.FindWindow(saved.Topic)), pipeline.Protocol);
+        var fragment = Load(saved, FragmentForm.Of(pipeline.FindWindow(saved.Topic)) with { UtcOffsetMs = saved.UtcOffsetMs }, pipeline.Protocol);
         return new(saved.Topic, (TopicStatus)saved.Status, saved.Reason, saved.AgeSeconds, fragment, null, -1) { IsStale = saved.Stale };
     }
 
@@ -67,7 +69,8 @@ internal static class SavedFragments
         if (saved.Json.IsEmpty) return null;
         var fields = JsonFragment.Parse(saved.Json.Memory);
         if (!saved.HasFilledPeriods) return RestoredFragment.Of(fields, form, protocol);
-        if (saved.Measured is not { } measured) return RestoredFragment.Of(fields, form, protocol, saved.FilledPeriods);
+        Range[] ranges = [.. saved.FilledRanges.Chunk(2).Select(pair => pair[0]..pair[1])];
+        if (saved.Measured is not { } measured) return RestoredFragment.Of(fields, form, protocol, saved.FilledPeriods, ranges);
         // Scoring compares positions on the axis and never converts them to times, so the time zone is not stored.
         var axis = new PeriodAxis(LocalClock.Utc, measured.PeriodMs);
         var series = new MeasuredSeries(axis, measured.NewestMs, measured.Values.Count, GridColumn.Of([.. measured.Values], 1, null))
@@ -75,6 +78,6 @@ internal static class SavedFragments
             RestoredNextStartMs = measured.HasNextStartMs ? measured.NextStartMs : null,
         };
         var name = measured.Name;
-        return RestoredFragment.Of(fields, form, protocol, saved.FilledPeriods, wanted => wanted == name ? series : null);
+        return RestoredFragment.Of(fields, form, protocol, saved.FilledPeriods, ranges, wanted => wanted == name ? series : null);
     }
 }

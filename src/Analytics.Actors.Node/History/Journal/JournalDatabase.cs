@@ -257,7 +257,12 @@ internal sealed class JournalDatabase : IDisposable
             Interlocked.Increment(ref statements);
             // The SQLite driver completes synchronously, and must not block the caller's actor.
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-            if (createsFolder && System.IO.Path.GetDirectoryName(Path) is { } folder) Directory.CreateDirectory(folder);
+            if (createsFolder && Path is not null)
+            {
+                Directory.CreateDirectory(System.IO.Path.GetDirectoryName(Path)!);
+                PrivateFile.PrepareDatabase(Path);
+            }
+
             await using var connection = Connect();
             await connection.OpenAsync(cancellation).ConfigureAwait(false);
             return await work(connection).ConfigureAwait(false);

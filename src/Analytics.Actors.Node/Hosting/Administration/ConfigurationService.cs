@@ -1,3 +1,4 @@
+using Analytics.Actors.Core;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Checkpoints;
@@ -112,6 +113,19 @@ internal sealed class ConfigurationService(NodeContext node, NodeConnections con
         watcher.Refresh();
         return new AppliedConfiguration(planned, outcome.Current, null,
             change.Reroutes ? await ReroutedAsync(outcome.Current, cancellation).ConfigureAwait(false) : []);
+    }
+
+    /// <summary>Applies the current pipeline again when no node of the previous release is left, so that the cluster uses the new formats.</summary>
+    public async Task CompleteUpgradeAsync(CancellationToken cancellation)
+    {
+        if (!await store.IsUpgradeDueAsync(cancellation).ConfigureAwait(false)) return;
+        if (await store.ReadConfigurationAsync(null, cancellation).ConfigureAwait(false) is not { PrecedesUpgrade: true } current) return;
+        var comment = $"upgrade: all nodes run {ProductVersion.Text}";
+        var nowMs = node.Dependencies.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var change = new ConfigurationChange(current.Number, current.Text, node.Options.NodeId, nowMs, comment, Reroutes: true);
+        var outcome = await store.ApplyConfigurationAsync(change, cancellation).ConfigureAwait(false);
+        if (outcome.Applied) node.Observer.ConfigurationApplied(outcome.Current, change.By, comment);
+        watcher.Refresh();
     }
 
     // Nodes open an added topic some time after the command has returned, and must not skip the records that are produced in between.

@@ -204,7 +204,9 @@ internal sealed class FailedCallRun(DeadLetterRequest request, ReplayShard shard
         var output = module.OutputTopic;
         foreach (var reader in pipeline.Modules.Values.Where(reader => reader.Enabled && reader.Name != module.Name && reader.Topics.Contains(output)))
         {
-            var hasOtherTrigger = reader.IntervalMs is not null || reader.Topics.Any(topic => topic != output && pipeline.Calls(topic, reader));
+            // A reader that the module's own records trigger was skipped, and its call is replayed too.
+            var otherTopics = reader.Topics.Where(topic => topic != output && pipeline.Plans.Of(topic).Find(module.Name) is null);
+            var hasOtherTrigger = reader.IntervalMs is not null || otherTopics.Any(topic => pipeline.Calls(topic, reader));
             if (!hasOtherTrigger && pipeline.IsLocalOutput(output) && pipeline.Triggers(output, reader)) continue;
             warnings.Add($"Module {reader.Name} may have missing or outdated results, because calls of {module.Name} failed. "
                 + $"These results have no dead letters. To restore them, run: {RecomputeAdvice.For(pipeline, reader, "--since TIME")}");

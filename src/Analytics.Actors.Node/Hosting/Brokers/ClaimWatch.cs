@@ -1,3 +1,4 @@
+using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Hosting.Consuming;
@@ -15,6 +16,7 @@ internal sealed class ClaimWatch(NodeContext context, string storeId, ClusterReg
     private static readonly TimeSpan CheckLimit = TimeSpan.FromSeconds(1);
 
     private readonly TimeProvider time = context.Dependencies.Time;
+    private readonly string? storeFile = context.Options.Store.Path is { } path ? Path.GetFullPath(path) : null;
     private volatile Rival? rival;
 
     /// <summary>True if a recent check has found a foreign claim.</summary>
@@ -25,7 +27,22 @@ internal sealed class ClaimWatch(NodeContext context, string storeId, ClusterReg
 
     private Rival? Recent => rival is { } seen && time.GetElapsedTime(seen.SeenAt).TotalMilliseconds < seen.Claim.GoneAfterMs ? seen : null;
 
-    public GroupClaim Own(long atMs, long everyMs) => new(storeId, context.Options.NodeId, atMs, everyMs) { Session = registrar.Session };
+    public GroupClaim Own(long atMs, long everyMs) => new(storeId, context.Options.NodeId, atMs, everyMs) { Session = registrar.Session, File = storeFile };
+
+    /// <summary>
+    /// Refuses a first start if the group already has a SQLite store on this machine. A relative path names another file in another working directory,
+    /// and the new store would skip the waiting records and lack all state.
+    /// </summary>
+    /// <exception cref="StoreRefusedException">The group's store is another file.</exception>
+    public async Task RequireNoEarlierStoreAsync(IEnumerable<string> topics)
+    {
+        if (storeFile is null) return;
+        var claims = await ReadAsync(topics, limit: null).ConfigureAwait(false);
+        if (claims.FirstOrDefault(claim => claim.Store != storeId && claim.File != storeFile && File.Exists(claim.File)) is not { } earlier) return;
+        throw new StoreRefusedException(
+            $"The store {storeFile} is new, but group \"{context.Options.Group}\" has its state and positions in {earlier.File}. "
+            + "Set store.path to that file. To start without its state, delete that file or choose another group.");
+    }
 
     /// <summary>Returns why a starting node must wait, or null.</summary>
     /// <param name="predecessor">The row that this node's registration has replaced.</param>

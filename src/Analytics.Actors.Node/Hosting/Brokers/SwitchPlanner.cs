@@ -1,6 +1,7 @@
 using System.Text;
 using Analytics.Actors.Charging;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Pipeline.History;
 using Analytics.Actors.Engine.Brokers;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Positions;
@@ -25,7 +26,7 @@ internal sealed class SwitchPlanner(StoredSources stored, KafkaClientOptions kaf
     private readonly PositionLookup lookup = new(kafka, ShardSettings.PositionsGroupOf(stored.Group), timeout: LookupTimeout);
 
     // The topics that the current pipeline reads. The store also has the positions of the replay topic and of topics that were removed.
-    private readonly Dictionary<string, TopicConfiguration> consumed = ConsumedTopics(stored.Configuration);
+    private readonly Dictionary<string, ConsumedTopic> consumed = ConsumedTopics(stored.Configuration);
 
     private readonly Dictionary<string, TopicStart> starts =
         stored.Starts.ToDictionary(TopicStart.TopicOf, rule => TopicStart.FromRule(rule.Rule), StringComparer.Ordinal);
@@ -55,12 +56,14 @@ internal sealed class SwitchPlanner(StoredSources stored, KafkaClientOptions kaf
 
     public void Dispose() => lookup.Dispose();
 
-    private static Dictionary<string, TopicConfiguration> ConsumedTopics(ConfigurationVersion? version)
+    private static Dictionary<string, ConsumedTopic> ConsumedTopics(ConfigurationVersion? version)
     {
         if (version is null) return [];
         var reading = ChargingPipeline.Read(Encoding.UTF8.GetBytes(version.Text), $"configuration version {version.Number}");
-        return reading.Configuration?.SourceTopics.ToDictionary(topic => topic.Name, StringComparer.Ordinal)
+        var pipeline = reading.Configuration
             ?? throw new SwitchRefusedException([$"Cannot read configuration version {version.Number}: {string.Join("; ", reading.Problems)}"]);
+        return pipeline.SourceTopics.ToDictionary(
+            topic => topic.Name, topic => new ConsumedTopic(topic.Start, topic.Keyed, WarmHistory.Of(pipeline, topic).LengthMs), StringComparer.Ordinal);
     }
 
     // A store that has adopted brokers by itself and has not read from them yet can still be switched to them.
@@ -230,4 +233,6 @@ internal sealed class SwitchPlanner(StoredSources stored, KafkaClientOptions kaf
 
     private static LogRange LogOf(StoredSource source, IReadOnlyDictionary<TopicPartition, PartitionLogInfo> logs) =>
         logs.GetValueOrDefault(source.Partition)?.Log ?? default;
+
+    private sealed record ConsumedTopic(StartPosition Start, bool Keyed, long WarmMs);
 }

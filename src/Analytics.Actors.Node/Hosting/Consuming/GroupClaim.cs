@@ -31,6 +31,10 @@ internal sealed record GroupClaim(string Store, string Node, long AtMs, long Eve
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Session { get; init; }
 
+    /// <summary>The full path of the cluster's store, if that is a SQLite file.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? File { get; init; }
+
     /// <summary>What the store adds to the offsets of the brokers. Commands that read Kafka without the store need it for batch ids.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long Shift { get; init; }

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Pipeline.History;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Cluster;
@@ -24,8 +25,7 @@ namespace Analytics.Actors.Node.Hosting.Consuming;
 /// </summary>
 /// <param name="Start">The start position for a partition that has never been read.</param>
 /// <param name="OutOfRange">The policy for a shard whose offset is no longer in the log.</param>
-/// <param name="WarmMs">How much history to read before the start position.</param>
-internal sealed record SourceTopic(string Name, StartPosition Start, StartPosition OutOfRange, long WarmMs = 0);
+internal sealed record SourceTopic(string Name, StartPosition Start, StartPosition OutOfRange, WarmHistory History = default);
 
 /// <summary>
 /// Opens source partitions for this node's shards. It determines each partition's incarnation from the store and the brokers, and stores it before
@@ -410,12 +410,14 @@ internal sealed class SourceOpener : IAsyncDisposable
             unopened.TryRemove(KeyValuePair.Create(row.Partition, requests[row.Partition]));
             openings[row.Partition] = opened;
             observer.SourceOpened(opened, known.Row, row, known.IsGrown, gap);
-            warmStart.Report(row, known, isFirst: known.Row is not { Next: >= 0 });
+            warmStart.Report(row, known, HistoryOf(row), isFirst: known.Row is not { Next: >= 0 });
             // The hub must know the opening before an executor asks for its records.
             hub!.Open(opened);
             shards.Post(new SourceOpened(opened));
         }
     }
+
+    private WarmHistory HistoryOf(PartitionRow row) => topics.GetValueOrDefault(row.Partition.Topic)?.History ?? default;
 
     private OffsetNumbering NumberingOf(PartitionRow row) => settings.Numbering.Of(row.Source);
 
@@ -436,8 +438,8 @@ internal sealed class SourceOpener : IAsyncDisposable
                 var begun = row with { Incarnation = incarnation, Next = first, TopicId = facts.TopicId, LastTimestampMs = -1, LastChecksum = 0 };
                 // Retention may have removed records while the partition was waiting to be opened.
                 if (first < log.Low) return await KeepAsync(begun.ShiftedBy(shift), facts, log).ConfigureAwait(false);
-                var warmMs = topics.GetValueOrDefault(row.Partition.Topic)?.WarmMs ?? 0;
-                var warmed = await warmStart.AddWarmRecordsAsync(begun, at, start?.AtMs, warmMs, log).ConfigureAwait(false);
+                var history = HistoryOf(row);
+                var warmed = await warmStart.AddWarmRecordsAsync(begun, at, start?.AtMs, history, log).ConfigureAwait(false);
                 return new ResumePoint(warmed.ShiftedBy(shift), facts);
             case IncarnationDecision.Restart(var reason, var from, var chosen, var incarnation) decided:
                 var begin = NumberingOf(row).RestartOffset(chosen, log);

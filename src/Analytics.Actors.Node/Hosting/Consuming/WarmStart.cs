@@ -1,9 +1,11 @@
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Pipeline.History;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Positions;
 using Analytics.Actors.Engine.Sources;
 using Analytics.Actors.Kafka;
+using Analytics.Actors.Kafka.Lookups;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
 
@@ -15,12 +17,12 @@ internal sealed class WarmStart(PositionLookup lookup, NodeObserver observer, Ti
     private readonly HashSet<string> checkedForCompaction = [];
 
     /// <summary>
-    /// Moves the start of a new row back by the topic's <c>warm</c> duration. The original start becomes the end of the history.
+    /// Moves the start of a new row back by the topic's history. The original start becomes the end of the history.
     /// </summary>
     /// <param name="beganMs">When the cluster began to consume the topic, or null for now.</param>
-    public async Task<PartitionRow> AddWarmRecordsAsync(PartitionRow row, StartPosition start, long? beganMs, long warmMs, LogRange log)
+    public async Task<PartitionRow> AddWarmRecordsAsync(PartitionRow row, StartPosition start, long? beganMs, WarmHistory history, LogRange log)
     {
-        if (warmMs == 0 || start.Kind == StartKind.Earliest || row.Next <= log.Low) return row;
+        if (history.LengthMs == 0 || start.Kind == StartKind.Earliest || row.Next <= log.Low) return row;
         var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
         var startMs = beganMs ?? nowMs;
         if (start.Kind == StartKind.Timestamp) startMs = Math.Min(startMs, start.TimestampMs);
@@ -36,8 +38,9 @@ internal sealed class WarmStart(PositionLookup lookup, NodeObserver observer, Ti
                 startMs = Math.Min(startMs, RecordTimestamp.Read(found.TimestampMs));
         }
 
-        var fromMs = Math.Max(0, startMs - warmMs);
-        var (from, isExact) = await lookup.FindTimeAsync(row.Partition, fromMs).ConfigureAwait(false);
+        var fromMs = Math.Max(0, startMs - history.LengthMs);
+        var (from, isExact) = fromMs == 0 ? new TimeOffset(log.Low, IsExact: true) : await lookup.FindTimeAsync(row.Partition, fromMs).ConfigureAwait(false);
+        if (!history.IsDeclared) return row.WithWarmRecords(await LimitAsync(row, from, history).ConfigureAwait(false));
         if (!isExact && from < row.Next)
         {
             observer.Warn($"The timestamps of {row.Partition} are missing or have mixed units. Its warm history starts at offset {from}, "
@@ -51,7 +54,7 @@ internal sealed class WarmStart(PositionLookup lookup, NodeObserver observer, Ti
     }
 
     /// <summary>Logs the history that remains in an opened partition, and warns if retention has shortened it.</summary>
-    public void Report(PartitionRow row, IncarnationFacts facts, bool isFirst)
+    public void Report(PartitionRow row, IncarnationFacts facts, WarmHistory history, bool isFirst)
     {
         var next = SourceIncarnation.LowestOffset(facts, row);
         if (next >= row.WarmUntil) return;
@@ -60,10 +63,20 @@ internal sealed class WarmStart(PositionLookup lookup, NodeObserver observer, Ti
         if (next < low)
             observer.Warn(
                 $"Retention removed offsets {next} to {low - 1} of {partition} before they were read as warm history. Windows lack that data.");
-        else if (isFirst && next == low && low > 0)
+        else if (isFirst && history.IsDeclared && next == low && low > 0)
             observer.Warn(
                 $"The warm history of {partition} may be shorter than \"warm\", because retention has removed the records before offset {low}.");
         if (low < row.WarmUntil) observer.Warming(partition, Math.Max(next, low), row.WarmUntil);
+    }
+
+    // The offsets of a compacted topic do not count its records, and its oldest records are as current as its newest.
+    private async Task<long> LimitAsync(PartitionRow row, long from, WarmHistory history)
+    {
+        var limited = row.Next - history.RecordsMaxOf(row.PartitionCount)!.Value;
+        if (from >= limited || await lookup.IsCompactedAsync(row.Partition.Topic).ConfigureAwait(false)) return from;
+        observer.Warn($"The windows are filled from offset {limited} of {row.Partition}, because its history from offset {from} would delay the first "
+            + "calls for too long. To read more at a first start, set the topic's \"warm\".");
+        return limited;
     }
 
     private async Task<PartitionLogInfo> ReadAsync(TopicPartition partition, long offset) =>

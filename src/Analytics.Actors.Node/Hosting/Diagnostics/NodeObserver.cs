@@ -450,7 +450,7 @@ internal sealed class NodeObserver : IDisposable
         {
             PartitionStopped(partition,
                 $"A shard is at offset {row.GapFrom}, which is out of range, and the topic's outOfRange policy is \"stop\" ({row.GapReason.TrimEnd('.')}). "
-                + HowToSet(partition.Topic));
+                + HowToSet(partition));
             return;
         }
 
@@ -489,8 +489,8 @@ internal sealed class NodeObserver : IDisposable
         logger.Gap(partition, to, from, text);
     }
 
-    public static string HowToSet(string topic) =>
-        $"To choose where to resume, run: analytics positions set {topic} --to earliest|latest|TIME";
+    private static string HowToSet(TopicPartition partition) =>
+        $"To choose where to resume, run: analytics positions set {partition.Topic} --partition {partition.Partition} --to earliest|latest|TIME";
 
     public void Warn(string text)
     {

@@ -6,9 +6,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Node.LogEvents;
 using Analytics.Actors.Node.Upgrade;
-using Microsoft.Extensions.Logging;
 
 namespace Analytics.Actors.Node.Hosting.Reconfiguration;
 
@@ -22,11 +20,10 @@ internal sealed class ConfigurationVersions(ICheckpointStore store, NodeOptions 
     public int InputBytesMax { get; private set; } = options.MaxRecordBytes;
 
     /// <summary>
-    /// Returns the stored version. At the first start of a group, the given pipeline becomes version 1. Later, a node that starts with a different file
-    /// logs the difference and runs the stored version.
+    /// Returns the stored version. At the first start of a group, the given pipeline becomes version 1.
     /// </summary>
     public async Task<(ConfigurationVersion Version, PipelineConfiguration Pipeline)> BeginAsync(
-        PipelineConfiguration file, DateTimeOffset now, ILogger logger, CancellationToken cancellation)
+        PipelineConfiguration file, DateTimeOffset now, CancellationToken cancellation)
     {
         if (await store.ReadConfigurationAsync(null, cancellation).ConfigureAwait(false) is null)
         {
@@ -40,9 +37,8 @@ internal sealed class ConfigurationVersions(ICheckpointStore store, NodeOptions 
         InputBytesMax = limit is [var pinned] ? int.Parse(pinned.Stored, CultureInfo.InvariantCulture) : options.MaxRecordBytes;
         if (InputBytesMax < options.MaxRecordBytes) Require(limit);
         var current = (await store.ReadConfigurationAsync(null, cancellation).ConfigureAwait(false))!;
-        var pipeline = current.Text == file.Text ? file with { Deployment = current.Deployment } : Parse(current);
+        var pipeline = current.Text == file.Text ? current.Complete(file) : Parse(current);
         Require(await store.PinRulesAsync([.. RoutingRules.Readers(pipeline)], cancellation).ConfigureAwait(false));
-        if (current.Text != file.Text) logger.ConfigurationDiffers(options.Pipeline, current.Number, current.By);
         return (current, pipeline);
     }
 
@@ -60,14 +56,14 @@ internal sealed class ConfigurationVersions(ICheckpointStore store, NodeOptions 
         var reading = ChargingPipeline.Read(Encoding.UTF8.GetBytes(version.Text), $"configuration version {number}");
         var pipeline = reading.Configuration
             ?? throw new ConfigurationRefusedException($"Cannot read configuration version {number}: {string.Join("; ", reading.Problems)}");
-        return version.HasExecutionPlans ? pipeline : LegacyOutputs.AsLegacy(pipeline);
+        return version.Complete(version.HasExecutionPlans ? pipeline : LegacyOutputs.AsLegacy(pipeline));
     }
 
     public PipelineConfiguration Parse(ConfigurationVersion version)
     {
         var (pipeline, problems) = Check(version.Text, $"configuration version {version.Number}");
         return problems.Count == 0
-            ? pipeline! with { Deployment = version.Deployment }
+            ? version.Complete(pipeline!)
             : throw new ConfigurationRefusedException($"This node cannot run configuration version {version.Number}: {string.Join("; ", problems)}");
     }
 

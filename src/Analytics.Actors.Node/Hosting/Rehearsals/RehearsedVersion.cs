@@ -8,6 +8,7 @@ using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Modules.Services;
 using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Node.Workers.Output;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Analytics.Actors.Node.Hosting.Rehearsals;
@@ -159,7 +160,7 @@ internal sealed class RehearsedVersion : IRehearsedVersion, IAsyncDisposable
         }
         catch (ShapeException failure)
         {
-            return new CallOutcome(CallOutcomeKind.Error, default, failure.Message);
+            return new CallOutcome(CallOutcomeKind.Error, default, SettingSecrets.Mask(failure.Message));
         }
 
         if (input is null) return null;

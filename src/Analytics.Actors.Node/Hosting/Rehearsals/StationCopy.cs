@@ -99,7 +99,7 @@ internal sealed class StationCopy
 
     // The window of a rehearsed module keeps its previous result if the latest call had none.
     private CapturedTopic Capture(string topic, TopicWindow? window) =>
-        Inputs.Capture(topic, window, timeMs) with { IsStale = !outputs.GetValueOrDefault(topic, true) };
+        outputs.GetValueOrDefault(topic, true) ? Inputs.Capture(topic, window, timeMs) : CapturedTopic.WithoutResult(topic);
 
     private ModuleInput ForRehearsal(ModuleConfiguration module, ModuleInput input) => new(input.Station, input.TimeMs, input.Fragments, input.Quality)
     {

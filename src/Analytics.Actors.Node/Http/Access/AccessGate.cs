@@ -15,7 +15,7 @@ namespace Analytics.Actors.Node.Http.Access;
 
 /// <summary>
 /// Middleware that runs after routing and allows or rejects each HTTP request as the <see cref="Authorizer"/> decides. It also rejects
-/// cross-site browser requests from origins that are not configured. If no credentials are configured, all local callers are allowed.
+/// cross-site browser requests from origins that are not configured. If no credentials are configured, it allows the node's user and root.
 /// </summary>
 /// <param name="isOpenOnPurpose">Whether authentication is explicitly disabled for this listener.</param>
 internal sealed class AccessGate(AccessOptions access, Authorizer authorizer, bool isOpenOnPurpose)
@@ -40,8 +40,8 @@ internal sealed class AccessGate(AccessOptions access, Authorizer authorizer, bo
             return;
         }
 
-        var verdict = isOpenOnPurpose
-            ? AccessDecision.Anonymous
+        var verdict = isOpenOnPurpose ? AccessDecision.Anonymous
+            : IsStranger(context) ? RefuseStranger(context)
             : await authorizer.DecideAsync(Credentials.Of(context), needed, IsLimited(context), context.RequestAborted)
                 .ConfigureAwait(false);
         if (verdict.Status != StatusCodes.Status200OK)
@@ -85,6 +85,16 @@ internal sealed class AccessGate(AccessOptions access, Authorizer authorizer, bo
     public static Right? RightFor(Endpoint? endpoint) =>
         endpoint?.Metadata.GetMetadata<RequiredRight>() is { } required ? required.Right : endpoint is RouteEndpoint
             ? Right.Admin : Right.Read;
+
+    private bool IsStranger(HttpContext context) =>
+        access.IsOpen && context.GetEndpoint()?.Metadata.GetMetadata<OpenToLocalUsers>() is null && !LocalUsers.IsOwner(context);
+
+    private AccessDecision RefuseStranger(HttpContext context)
+    {
+        authorizer.LogRejection(StatusCodes.Status403Forbidden, context.Connection.RemoteIpAddress, "");
+        return new AccessDecision(
+            null, StatusCodes.Status403Forbidden, "Only the node's user and root have access. Use one of these users, or configure http.tokens.");
+    }
 
     // Writes a headers-only response with the status that gRPC clients display.
     private static void RefuseByGrpc(HttpResponse response, AccessDecision verdict)

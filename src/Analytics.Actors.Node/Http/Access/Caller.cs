@@ -13,6 +13,9 @@ internal sealed record RequiredRight(Right? Right);
 /// <summary>Endpoint metadata of a route whose request body is not JSON. The type must not be one that an HTML form can send.</summary>
 internal sealed record RequiredContent(string Type);
 
+/// <summary>Endpoint metadata of a route that every user of the machine may request while no credentials are configured.</summary>
+internal sealed record OpenToLocalUsers;
+
 /// <summary>The identity of an API caller.</summary>
 /// <param name="Name">The name of the token or certificate, for the audit log. Empty for a local caller when authentication is off.</param>
 /// <param name="Right">The access level, or null if the caller is authenticated but has no rights.</param>
@@ -41,6 +44,10 @@ internal static class RightExtensions
 {
     public static TBuilder Needs<TBuilder>(this TBuilder route, Right right)
         where TBuilder : IEndpointConventionBuilder => route.WithMetadata(new RequiredRight(right));
+
+    /// <summary>Requires the right to read. Without credentials, a monitoring agent that runs as another user has it too.</summary>
+    public static TBuilder ForMonitoring<TBuilder>(this TBuilder route)
+        where TBuilder : IEndpointConventionBuilder => route.Needs(Right.Read).WithMetadata(new OpenToLocalUsers());
 
     /// <summary>Allows anyone who can reach the port. The route must reveal only a status or content that is in the repository anyway.</summary>
     public static TBuilder AllowAnyone<TBuilder>(this TBuilder route)

@@ -22,10 +22,9 @@ internal sealed record TrialView(string Module, long Version, bool HasPrevious, 
 internal sealed record RollbackView(string Module, string Text);
 
 /// <summary>The deployed code on one node.</summary>
-/// <param name="Rehearsals">Null for a node of release 0.8, which has no rehearsals.</param>
 /// <param name="Comparing">True while the node compares failing code with its previous version.</param>
 internal sealed record NodeDeploymentView(
-    string Node, long Version, IReadOnlyList<CodeCallsView> Modules, IReadOnlyList<RehearsalProgress>? Rehearsals, bool Comparing);
+    string Node, long Version, IReadOnlyList<CodeCallsView> Modules, IReadOnlyList<RehearsalProgress> Rehearsals, bool Comparing);
 
 /// <summary>The calls of a module or batch handler on one node.</summary>
 /// <param name="LastError">Null unless the module is failing.</param>

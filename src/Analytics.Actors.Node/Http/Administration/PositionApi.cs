@@ -61,13 +61,13 @@ internal static class PositionApi
 
     private static Task<(string Topic, int? Partition, string To, string By)> ReadAsync(HttpRequest request)
     {
-        const string must = """The request body must be {"topic": NAME, "to": POSITION, "partition": NUMBER (default: all), "by": USER}""";
+        const string must = """The request body must be {"topic": NAME, "to": POSITION, "partition": NUMBER or "all", "by": USER}""";
         return CommandBody.ReadAsync(request, must, body =>
         {
             if (body is null) throw CommandBody.Refused(must);
             var by = CommandBody.Text(body, "by", "somebody");
-            return body["topic"]?.GetValue<string>() is { } topic && body["to"]?.GetValue<string>() is { } to
-                ? (topic, body["partition"]?.GetValue<int>(), to, by)
+            return body["topic"]?.GetValue<string>() is { } topic && body["to"]?.GetValue<string>() is { } to && body["partition"] is { } partition
+                ? (topic, $"{partition}" == "all" ? (int?)null : partition.GetValue<int>(), to, by)
                 : throw CommandBody.Refused(must);
         });
     }

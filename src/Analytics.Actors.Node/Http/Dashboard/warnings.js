@@ -17,7 +17,7 @@ const MEANINGS = {
   "A meter still rose after its connector went down. The connector may work although it counts as down.": ["meter-after-fault"],
   "The charger's last boot was not accepted, but it keeps sending. It may work although it counts as down.": ["boot-not-accepted"],
   "The charger changes its state so often that its timeline may be inaccurate.": ["too-many-events"],
-  "Several values arrived for the same time, and only one of them was kept.": ["repeated-time", "same-key", "finer"],
+  "Several values arrived for the same time, and only one of them was kept.": ["repeated-time", "finer"],
   "Records lack expected values, so the figures may have gaps.": ["no-keys", "no-series", "null-key", "partial", "erased"],
   "Values seem to have another unit or meaning than the pipeline expects, so results may be wrong.":
     ["other-unit", "probable-counter", "tariff-positions"],

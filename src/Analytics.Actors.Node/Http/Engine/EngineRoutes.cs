@@ -35,7 +35,7 @@ internal static class EngineRoutes
         application.MapGrpcReflectionService().Needs(Right.Read);
         // Like /health/ready, this serves load balancers.
         application.MapGrpcHealthChecksService().AllowAnyone();
-        application.MapGet("/health", async () => NodeHealth.Respond(await health.DescribeAsync().ConfigureAwait(false))).Needs(Right.Read);
+        application.MapGet("/health", async () => NodeHealth.Respond(await health.DescribeAsync().ConfigureAwait(false))).ForMonitoring();
         health.MapStatus(application);
     }
 }

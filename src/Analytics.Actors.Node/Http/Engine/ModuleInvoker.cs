@@ -56,7 +56,7 @@ internal sealed class ModuleInvoker(IModuleAccess node, StationFinder stations, 
             CallOutcome outcome;
             try
             {
-                outcome = CallOutcome.Of(await call.WaitAsync(limit.Token).ConfigureAwait(false));
+                outcome = Workers.ModuleErrors.Outcome(await call.WaitAsync(limit.Token).ConfigureAwait(false));
             }
             catch (OperationCanceledException) when (limit.IsCancellationRequested)
             {

@@ -40,6 +40,7 @@ internal static class ReceivedInput
                 TotalTopics = (int)Number(quality?["total_topics"]),
                 AgeSeconds = [.. Entries("age_seconds").Select(topic => KeyValuePair.Create(topic.Key, Number(topic.Value)))],
                 FilledPeriods = [.. Entries("filled_periods").Select(topic => KeyValuePair.Create(topic.Key, (int)Number(topic.Value)))],
+                FilledRanges = [.. Entries("filled_ranges").Select(topic => KeyValuePair.Create(topic.Key, RangesOf(topic.Value)))],
                 StaleTopics = Names("stale_topics"),
                 Overwritten = Names("overwritten"),
             }) { Span = span, State = state is null ? null : Encoding.UTF8.GetBytes(state.ToJsonString()) };
@@ -51,6 +52,9 @@ internal static class ReceivedInput
 
         IReadOnlyList<string> Names(string list) => [.. (quality?[list]?.AsArray() ?? []).Select(name => name!.GetValue<string>())];
         JsonObject Entries(string list) => quality?[list]?.AsObject() ?? [];
+        static IReadOnlyList<Range> RangesOf(JsonNode? list) => [.. (list?.AsArray() ?? []).Select(RangeOf)];
+        static Range RangeOf(JsonNode? pair) => pair is JsonArray and [var start, var end] && Number(start) >= 0 && Number(end) >= Number(start)
+            ? (int)Number(start)..(int)Number(end) : throw new FormatException("A range must be a list of a start and an end.");
         static double Number(JsonNode? value) => value is null ? 0 : double.Parse(value.ToJsonString(), System.Globalization.CultureInfo.InvariantCulture);
     }
 

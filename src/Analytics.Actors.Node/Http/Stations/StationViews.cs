@@ -269,6 +269,8 @@ internal static class StationViews
                 [.. held.Where(window => window.Fragment is not null).Select(window => KeyValuePair.Create(window.Topic, Age(window.NewestMs, now) ?? 0))],
             FilledPeriods = [.. held.Where(window => window.Fragment?.FilledPeriods is not null)
                 .Select(window => KeyValuePair.Create(window.Topic, window.Fragment!.FilledPeriods!.Value))],
+            FilledRanges = [.. held.Where(window => window.Fragment?.FilledRanges is [_, ..])
+                .Select(window => KeyValuePair.Create(window.Topic, window.Fragment!.FilledRanges))],
             StaleTopics = [.. held.Where(window => window.Fragment is not null && IsStale(window)).Select(window => window.Topic)],
             Overwritten = ModuleInput.FindOverwritten(fragments),
         }) { State = station.StateOf(module.Name) };

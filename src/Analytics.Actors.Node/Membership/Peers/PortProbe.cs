@@ -46,8 +46,7 @@ internal sealed class PortProbe(NodeTls tls)
             await using var stream = await tls.ConnectUntrustedAsync(ClusterSystem.AddressOf(peer.Address), [Protocol], limit.Token).ConfigureAwait(false);
             if (NodeTls.FingerprintOf(stream) != peer.Certificate) return OtherProcess;
             onTimeout = LargePacketsLost;
-            // A node of release 0.9 knows only the handshake.
-            if (stream.NegotiatedApplicationProtocol == Protocol) await ExchangeAsync(stream, limit.Token).ConfigureAwait(false);
+            await ExchangeAsync(stream, limit.Token).ConfigureAwait(false);
             return PortStatus.Open;
         }
         catch (Exception failure) when (NodeTls.IsConnectionError(failure))

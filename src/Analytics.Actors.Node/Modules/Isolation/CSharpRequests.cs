@@ -30,11 +30,24 @@ internal static class CSharpRequests
 
     public sealed record Input(string Station, long TimeMs, Topic[] Topics, DataQuality Quality, EventSpan? Span, ReadOnlyMemory<byte> State)
     {
-        public static Input Of(ModuleInput input) =>
-            new(input.Station, input.TimeMs, [.. input.Fragments.Select(Topic.Of)], input.Quality, input.Span, input.State);
+        /// <summary>The starts and ends of the quality's ranges by topic, because <see cref="Range"/> has no JSON form.</summary>
+        public Dictionary<string, int[][]> FilledRanges { get; init; } = [];
 
-        public ModuleInput Restore() =>
-            new(Station, TimeMs, Array.ConvertAll(Topics, topic => topic.Restore()), Quality) { Span = Span, State = State, IsRehearsal = true };
+        public static Input Of(ModuleInput input) =>
+            new(input.Station, input.TimeMs, [.. input.Fragments.Select(Topic.Of)], input.Quality with { FilledRanges = [] }, input.Span, input.State)
+            {
+                FilledRanges = input.Quality.FilledRanges.ToDictionary(topic => topic.Key, topic => topic.Value.Select(PairOf).ToArray()),
+            };
+
+        public ModuleInput Restore()
+        {
+            var quality = Quality with { FilledRanges = [.. FilledRanges.Select(topic => KeyValuePair.Create(topic.Key, RangesOf(topic.Value)))] };
+            return new(Station, TimeMs, Array.ConvertAll(Topics, topic => topic.Restore()), quality) { Span = Span, State = State, IsRehearsal = true };
+        }
+
+        private static int[] PairOf(Range range) => [range.Start.Value, range.End.Value];
+
+        private static IReadOnlyList<Range> RangesOf(int[][] pairs) => [.. pairs.Select(pair => pair[0]..pair[1])];
     }
 
     public sealed record Topic(string Name, byte[]? Json, FragmentForm Form)

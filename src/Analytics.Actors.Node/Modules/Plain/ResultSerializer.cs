@@ -48,6 +48,7 @@ internal static class ResultSerializer
         JsonSerializer.Serialize<object>(output.Writer, value, Form);
         running = null;
         var json = output.Buffer.WrittenSpan.ToArray();
+        if (output.FatalLoss is var (at, fatal)) throw new InvalidOperationException($"{PlaceOf(json, at)} {fatal}.");
         foreach (var (position, problem) in output.Losses) ModuleScope.Current?.Lost(PlaceOf(json, position), problem);
         output.Losses.Clear();
         output.Writer.Reset();
@@ -59,6 +60,12 @@ internal static class ResultSerializer
     private static void NoteLoss(string problem)
     {
         if (running is { Losses.Count: < LossesMax, Writer: var writer }) running.Losses.Add((writer.BytesCommitted + writer.BytesPending, problem));
+    }
+
+    // The call fails after the whole result is written, because only then can the place be named.
+    private static void Refuse(string problem)
+    {
+        if (running is { Writer: var writer }) running.FatalLoss ??= (writer.BytesCommitted + writer.BytesPending, problem);
     }
 
     // Returns the names that lead to the first value at or after a position.
@@ -85,7 +92,7 @@ internal static class ResultSerializer
         var isGroup = type.GetInterfaces().Append(type).Any(one => one.IsGenericType && one.GetGenericTypeDefinition() == typeof(IGrouping<,>));
         var hasOwnData = type.GetMembers(BindingFlags.Instance | BindingFlags.Public).Any(IsOwnData);
         if (isGroup || hasOwnData)
-            contract.OnSerializing += _ => NoteLoss($"is of type {TypeNames.Of(type)}, of which only the elements are written. Use a record with a list");
+            contract.OnSerializing += _ => Refuse($"is of type {TypeNames.Of(type)}, of which only the elements would be written. Use a record with a list");
 
         static bool IsOwnData(MemberInfo member) => !TypeNames.IsOfFramework(member.DeclaringType!)
             && RestorableMembers.StorageOf(member) is not null && !member.IsDefined(typeof(JsonIgnoreAttribute));
@@ -99,14 +106,14 @@ internal static class ResultSerializer
         if (type.IsAssignableTo(typeof(ITuple)))
             contract.OnSerializing += _ => NoteLoss("is a tuple, whose names become item1, item2 and so on. Use a record");
         else if (hidesData || type == typeof(BigInteger) || type == typeof(StringBuilder))
-            contract.OnSerializing += _ => NoteLoss($"is of type {TypeNames.Of(type)}, whose value is in no public property. Convert it");
+            contract.OnSerializing += _ => Refuse($"is of type {TypeNames.Of(type)}, whose value is in no public property. Convert it");
         else if (!type.IsSealed)
-            contract.OnSerializing += NoteIfDerived;
+            contract.OnSerializing += RefuseIfDerived;
 
-        void NoteIfDerived(object value)
+        void RefuseIfDerived(object value)
         {
             if (value.GetType() == type || Form.GetTypeInfo(value.GetType()).Properties.Count <= contract.Properties.Count) return;
-            NoteLoss($"is of type {TypeNames.Of(value.GetType())}, but only the properties of {TypeNames.Of(type)} are written. "
+            Refuse($"is of type {TypeNames.Of(value.GetType())}, but only the properties of {TypeNames.Of(type)} would be written. "
                 + "Declare the member as object, or add [JsonDerivedType]");
         }
     }
@@ -120,6 +127,8 @@ internal static class ResultSerializer
         public Utf8JsonWriter Writer { get; }
 
         public List<(long Position, string Problem)> Losses { get; } = [];
+
+        public (long Position, string Problem)? FatalLoss { get; set; }
     }
 
     private sealed class MatrixWriter : JsonConverter<double[,]>

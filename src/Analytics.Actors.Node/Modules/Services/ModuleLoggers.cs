@@ -28,16 +28,23 @@ internal sealed class ModuleLoggers(string module, ILoggerFactory node) : ILogge
         {
             if (!IsEnabled(logLevel)) return;
             var station = ModuleScope.Current?.Station;
-            var text = formatter(state, exception);
+            var text = SettingSecrets.Mask(formatter(state, exception));
             var entry = new Entry(station is null ? $"Module {module}: {text}" : $"Module {module} (station {station}): {text}") { new(ModuleKey, module) };
             if (station is not null) entry.Add(new(StationKey, station));
             entry.Add(new("Text", text));
             var values = state as IEnumerable<KeyValuePair<string, object?>> ?? [];
-            // A log provider that caches the type of a value would keep replaced code in memory.
             foreach (var (key, value) in values.ExceptBy([TemplateKey, .. entry.Select(own => own.Key)], pair => pair.Key))
-                entry.Add(new(key, value?.GetType().IsCollectible == true ? value.ToString() : value));
+                entry.Add(new(key, Loggable(value)));
             entry.Add(new(TemplateKey, station is null ? "Module {Module}: {Text}" : "Module {Module} (station {StationId}): {Text}"));
-            ModuleScope.RunOutside(() => logger.Log(logLevel, eventId, entry, exception, (whole, _) => whole.ToString()));
+            ModuleScope.RunOutside(() => logger.Log(logLevel, eventId, entry, SettingSecrets.Mask(exception), (whole, _) => whole.ToString()));
+        }
+
+        // A log provider that caches the type of a value would keep replaced code in memory.
+        private static object? Loggable(object? value)
+        {
+            if (value?.ToString() is not { } text) return value;
+            var masked = SettingSecrets.Mask(text);
+            return masked != text || value.GetType().IsCollectible ? masked : value;
         }
     }
 

@@ -162,18 +162,8 @@ internal sealed class DeadLetterCommands(CliContext context)
         return await response.ConfigureAwait(false);
     }
 
-    private static async Task<List<CallGroupView>> GroupsAsync(NodeClient node, IEnumerable<(string, string)> query, CancellationToken cancellation)
-    {
-        try
-        {
-            return ApiJson.ReadAll<CallGroupView>((await node.GetAsync($"{Root}/groups?{QueryOf(query)}", cancellation).ConfigureAwait(false))?.AsArray());
-        }
-        catch (BadArgumentsException)
-        {
-            // A node of release 0.8 takes the route for a malformed id.
-            return [];
-        }
-    }
+    private static async Task<List<CallGroupView>> GroupsAsync(NodeClient node, IEnumerable<(string, string)> query, CancellationToken cancellation) =>
+        ApiJson.ReadAll<CallGroupView>((await node.GetAsync($"{Root}/groups?{QueryOf(query)}", cancellation).ConfigureAwait(false))?.AsArray());
 
     private static string QueryOf(IEnumerable<(string Name, string Value)> query) =>
         string.Join('&', query.Select(pair => $"{pair.Name}={Uri.EscapeDataString(pair.Value)}"));
@@ -246,7 +236,7 @@ internal sealed class DeadLetterCommands(CliContext context)
             if (deadLetter["batch_id"] is { } batch) Line("batch", Visible($"{batch}"));
             if (deadLetter["causes"] is JsonArray { Count: > 0 } causes) Line("caused by", string.Join(", ", causes));
             if (deadLetter["snapshot"] is not null) Line("debug", HelpText.AsTyped($"analytics modules try {module} --dead-letter {deadLetter["id"]}"));
-            var title = deadLetter["snapshot"] is null ? "Input, with the previous result of the failed dependency" : "Input";
+            var title = deadLetter["snapshot"] is null ? "Input, without the result of the failed dependency" : "Input";
             return $"{text}\n{title}\n{ModuleCommands.Summarize(input)}"
                 + (deadLetter["private_state"] is JsonObject state ? $"\n\nPrivate state\n{ModuleCommands.Summarize(state)}" : "");
         }

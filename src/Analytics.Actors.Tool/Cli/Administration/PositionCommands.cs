@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Globalization;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
@@ -12,7 +13,6 @@ internal sealed class PositionCommands(CliContext context)
     private const string Path = "/api/v1/positions";
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(60);
 
-    // A warning and not a prompt, because scripts call this command.
     private const string RewindWarning =
         "Warning: if this moves the position back, the records are processed again, but the stations' windows do not go back in time.\n"
         + "The new uploads have the batch_id and revision of the originals, and results computed from today's windows.\n"
@@ -44,7 +44,7 @@ internal sealed class PositionCommands(CliContext context)
                 + "A time without an offset is in the pipeline's time zone.",
             Required = true,
         };
-        var partition = new Option<int?>("--partition") { Description = "Change only this partition. [default: all partitions]" };
+        var partition = new Option<string>("--partition") { Description = "The number of the partition to change, or \"all\".", Required = true };
         var by = NodeClient.By("Operator name to record with the change.");
         var command = new Command(
             "set", "Reset the read offsets of a source topic while the nodes are running.") { topic, to, partition, by };
@@ -53,9 +53,12 @@ internal sealed class PositionCommands(CliContext context)
         {
             if (!PositionText.TryRead(parse.GetValue(to)!, Core.Times.LocalClock.Utc, out var place))
                 throw new BadArgumentsException($"--to {parse.GetValue(to)}: The value must be {PositionText.Form}.");
+            var isOne = int.TryParse(parse.GetValue(partition), CultureInfo.InvariantCulture, out var number);
+            if (!isOne && parse.GetValue(partition) != "all")
+                throw new BadArgumentsException($"--partition {parse.GetValue(partition)}: The value must be a number or \"all\".");
             if (place.Kind != StartKind.Latest) parse.InvocationConfiguration.Error.WriteLine(RewindWarning);
             var body = new JsonObject { ["topic"] = parse.GetValue(topic), ["to"] = parse.GetValue(to), ["by"] = parse.GetValue(by) };
-            if (parse.GetValue(partition) is { } one) body["partition"] = one;
+            body["partition"] = isOne ? number : "all";
             return view.ShowAsync(
                 parse, (node, stop) => node.PostAsync(Path, body, stop), lines => string.Join('\n', ((JsonArray)lines).Select(line =>
                 $"{line!["topic"]}[{line["partition"]}] resumes at offset {line["next"]}{(line["from"] is { } from ? $" instead of {from}" : "")} "
@@ -67,8 +70,8 @@ internal sealed class PositionCommands(CliContext context)
             The resulting uploads reuse the original batch_id and carry "reprocessed": true.
 
             Examples:
-              analytics positions set SCHEDULE-CAR-ORDER --to earliest
-              analytics positions set SCHEDULE-CAR-ORDER --to 2025-11-04T00:00:00+08:00
+              analytics positions set SCHEDULE-CAR-ORDER --partition 3 --to earliest
+              analytics positions set SCHEDULE-CAR-ORDER --partition all --to 2025-11-04
             """);
         return command;
     }

@@ -52,6 +52,7 @@ internal sealed class OcppWorkload(int stations = 200, WorkloadOptions? options 
     public override string Pipeline(bool keyed) =>
         $$"""
         {
+          "timeZone": "+08:00",
           "topics": {
             "{{View}}": { "source": "{{Topic}}", "ocpp": "power", "start": "earliest", "keyed": {{(keyed ? "true" : "false")}} }
           },

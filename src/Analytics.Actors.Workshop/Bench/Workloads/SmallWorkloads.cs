@@ -34,6 +34,7 @@ internal sealed class Uc2Workload(int stations = 1_000, WorkloadOptions? options
     public override string Pipeline(bool keyed) =>
         $$"""
         {
+          "timeZone": "+08:00",
           "topics": {
             "{{Topic}}": {
               "station": ["identifier"], "mode": "append", "start": "earliest", "keyed": {{(keyed ? "true" : "false")}},
@@ -85,6 +86,7 @@ internal sealed class ShuffleWorkload(int stations = 1_000_000, WorkloadOptions?
     public override string Pipeline(bool keyed) =>
         $$"""
         {
+          "timeZone": "+08:00",
           "topics": {
             "{{Topic}}": {
               "envelope": "matches", "mode": "append", "start": "earliest", "keyed": {{(keyed ? "true" : "false")}},

@@ -14,7 +14,7 @@ public sealed class SilentSourceTraceTests : IDisposable
     public async Task A_silence_of_all_chargers_is_a_warning_about_the_topic()
     {
         var (pipeline, records) = (Path.Combine(folder.FullName, "pipeline.json"), Path.Combine(folder.FullName, "records.jsonl"));
-        await File.WriteAllTextAsync(pipeline, """{ "topics": { "UP": { "source": "frames", "ocpp": "availability" } }, "modules": {} }""");
+        await File.WriteAllTextAsync(pipeline, """{ "timeZone": "+08:00", "topics": { "UP": { "source": "frames", "ocpp": "availability" } }, "modules": {} }""");
         var start = new DateTimeOffset(2025, 11, 4, 8, 0, 0, TimeSpan.Zero);
         await File.WriteAllLinesAsync(records,
             from minute in Enumerable.Range(0, 11).Concat(Enumerable.Range(40, 5))

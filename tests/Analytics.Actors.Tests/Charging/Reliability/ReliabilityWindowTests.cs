@@ -22,7 +22,7 @@ public sealed class ReliabilityWindowTests
 
     [Fact]
     public void Views_of_one_source_need_the_same_limit() => Read("""
-        { "topics": { "A": { "source": "f", "ocpp": "availability" }, "B": { "source": "f", "ocpp": "availability", "offlineAfter": "1h" } }, "modules": {} }
+        { "timeZone": "+08:00", "topics": { "A": { "source": "f", "ocpp": "availability" }, "B": { "source": "f", "ocpp": "availability", "offlineAfter": "1h" } }, "modules": {} }
         """).Problems.ShouldHaveSingleItem().ToString().ShouldContain("must be the same as in topics.A");
 
     [Fact]

@@ -25,8 +25,10 @@ internal static class PipelineFiles
         return reading.Configuration.ShouldNotBeNull();
     }
 
-    /// <summary>Reads a pipeline that must be valid.</summary>
-    public static PipelineConfiguration Valid(string text)
+    /// <summary>Reads a pipeline that must be valid. Unless it names a time zone, it gets +08:00, in which most test data is written.</summary>
+    public static PipelineConfiguration Valid(string text) => ValidAsWritten(StoredPipelines.StateFormerDefaults(text));
+
+    public static PipelineConfiguration ValidAsWritten(string text)
     {
         var reading = ChargingPipeline.Read(Encoding.UTF8.GetBytes(text), "pipeline.json");
         reading.Problems.ShouldBeEmpty();

@@ -43,7 +43,7 @@ public sealed class SharedSourceTests
     public void A_declaration_overrides_its_source_and_only_views_take_the_format()
     {
         var topics = PipelineFiles.Valid("""
-            { "sources": { "F": { "format": "log", "chargerPattern": "x", "timeZone": "+01:00", /* shared */ "allowZeroId": true, } },
+            { "timeZone": "+08:00", "sources": { "F": { "format": "log", "chargerPattern": "x", "timeZone": "+01:00", /* shared */ "allowZeroId": true, } },
               "topics": { "F": {}, "A": { "source": "F", "ocpp": "power", "format": "log" },
                           "B": { "source": "F", "ocpp": "status", "transform": "value", "timeZone": "+02:00" } }, "modules": {} }
             """).Topics.Values;
@@ -99,7 +99,7 @@ public sealed class SharedSourceTests
     private static PipelineConfiguration Valid(string source, string view = "") => PipelineFiles.Valid(Text(source, view));
 
     private static string Text(string source, string view) => $$"""
-        { "sources": { "F": { {{source}} } }, "modules": {},
+        { "timeZone": "+08:00", "sources": { "F": { {{source}} } }, "modules": {},
           "topics": { "A": { "source": "F", "ocpp": "power" {{view}} }, "B": { "source": "F", "ocpp": "sessions" {{view}} } } }
         """;
 }

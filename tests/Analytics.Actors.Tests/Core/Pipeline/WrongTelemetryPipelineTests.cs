@@ -84,18 +84,18 @@ public class WrongTelemetryPipelineTests
     [Theory]
     [InlineData("delta", false)]
     [InlineData("counter", true)]
-    public void A_row_series_with_a_lookup_and_keys_raises_a_warning_unless_it_is_a_delta(string kind, bool warns)
+    public void A_row_series_with_a_lookup_and_keys_is_refused_unless_it_is_a_delta(string kind, bool isRefused)
     {
         var run = PipelineFiles.Check(PipelineOf($$"""
             "T": { "station": { "lookup": "sites", "by": "id" }, "period": "1h", "shape": { "kind": "grid", "times": "t", "keys": "gun",
               "series": [{ "from": "v", "kind": "gauge" }], "rowSeries": [{ "from": "d", "kind": "{{kind}}" }] } }
             """, """ "source": "info" """));
-        run.ExitCode.ShouldBe(0, run.Error);
-        run.Error.Contains("overwrite each other", StringComparison.Ordinal).ShouldBe(warns, run.Error);
+        run.ExitCode.ShouldBe(isRefused ? 2 : 0, run.Error);
+        run.Error.Contains("overwrite each other", StringComparison.Ordinal).ShouldBe(isRefused, run.Error);
     }
 
     private static string PipelineOf(string topics, string lookup) =>
-        $$"""{ "lookups": { "sites": { {{lookup}} } }, "topics": { {{topics}} }, "modules": { "m": { "topics": ["T"] } } }""";
+        $$"""{ "timeZone": "+08:00", "lookups": { "sites": { {{lookup}} } }, "topics": { {{topics}} }, "modules": { "m": { "topics": ["T"] } } }""";
 
     private static void AssertRejected(string pipeline, string path, string rule)
     {

@@ -23,11 +23,11 @@ public class EntryWindowTests
     }
 
     [Fact]
-    public void One_entry_is_flat_also_in_a_larger_window_unless_it_is_padded()
+    public void A_window_above_one_is_a_list_from_its_first_entry()
     {
         var window = DefaultTopics.Window(Meter with { Window = 3, Absent = AbsentFields.Omit });
         window.Apply([Power(7)], NowMs, NowMs);
-        Json(window).ShouldBe("""{"meterPower":7}""");
+        Json(window).ShouldBe("""{"meterPower":[7]}""");
         var padded = DefaultTopics.Window(Meter with { Window = 3, Absent = AbsentFields.Omit, Pad = true, Fill = FillStrategy.Forward });
         padded.Apply([Power(7)], NowMs, NowMs);
         Json(padded).ShouldBe("""{"meterPower":[7,7,7]}""");
@@ -127,7 +127,7 @@ public class EntryWindowTests
         window.Expire(NowMs + 100).ShouldBeFalse();
         window.Version.ShouldBe(version);
         window.Expire(NowMs + 101).ShouldBeTrue();
-        Json(window).ShouldBe("""{"meterId":null,"meterPower":2,"rmeterLimitPower":null}""");
+        Json(window).ShouldBe("""{"meterId":[null],"meterPower":[2],"rmeterLimitPower":[null]}""");
         window.Expire(NowMs + 1001).ShouldBeTrue();
         window.IsEmpty.ShouldBeTrue();
         window.Shape().ShouldBeNull();

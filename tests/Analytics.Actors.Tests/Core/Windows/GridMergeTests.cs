@@ -106,12 +106,11 @@ public class GridMergeTests
         string[] rows = [.. Enumerable.Range(0, 4).Select(hour => Row(hour, 0, ("1", hour)).Replace("sendTime", field, StringComparison.Ordinal))];
         if (field == "hour") rows = [.. rows.Select((row, hour) => row.Replace($"2025-11-04 0{hour}:00:00", $"h{hour}", StringComparison.Ordinal))];
         Apply(DefaultTopics.Window(Realtime), 0, rows).Rejected[0].Reason.Detail.ShouldBe($"The row has no field sendTime. {deadLetterHint}");
-        // If the topic uses the record timestamp anyway, the warning is about the timestamp instead of the keys.
+        // If the topic uses the record timestamp anyway, the rows would overwrite each other.
         var window = DefaultTopics.Window(Realtime with { TimeField = null });
-        Apply(window, 0, rows);
-        var warning = window.Context.Times.TakeWarnings().Describe("S1").Single();
-        warning.Count.ShouldBe(3);
-        warning.What.ShouldEndWith($"). With \"time\": \"record\", all rows of a record have the same timestamp. {warningHint}");
+        var rejected = Apply(window, 0, rows).Rejected;
+        rejected.Count.ShouldBe(4);
+        rejected[0].Reason.Detail.ShouldEndWith($"With \"time\": \"record\", all rows of a record have the same timestamp. {warningHint}.");
         // The Kafka timestamp is suggested for a single row.
         Apply(DefaultTopics.Window(Realtime), 0, """{"gunPower":{"gunNo":["1"],"outputPowerPerGunAvg":[1]}}""").Rejected[0].Reason.Detail
             .ShouldEndWith("Set \"time\": \"record\" to use the Kafka timestamp.");
@@ -121,8 +120,7 @@ public class GridMergeTests
     public void An_invalid_string_beside_duplicate_keys_does_not_cause_a_failure()
     {
         var window = DefaultTopics.Window(Realtime);
-        Apply(window, 0, Row(0, 0, ("1", 30), ("1", 40))[..^1] + ",\"host\":\"\\ud800\"}").Changed.ShouldBeTrue();
-        window.Context.Times.TakeWarnings().SameKey.ShouldBe(1);
+        Apply(window, 0, Row(0, 0, ("1", 30), ("1", 40))[..^1] + ",\"host\":\"\\ud800\"}").Rejected.Single().Reason.Code.ShouldBe("same-key");
     }
 
     [Fact]
@@ -137,10 +135,11 @@ public class GridMergeTests
         Apply(window, 0, Row(0, 0, ("1", 30), ("1", 40))[..^1] + ",\"hostCode\":[\"H1\",2]}");
         Text(window, "gunNo").ShouldBe("""["H1/1","2/1"]""");
         window.Context.Times.HasWarnings.ShouldBeFalse();
-        // Without composite keys, the last value of a duplicate key wins and a warning is raised.
+        // Without composite keys, a row with different values for one key is rejected.
         window = DefaultTopics.Window(Realtime);
-        Apply(window, 0, Row(0, 0, ("1", 30), ("1", 40)), Row(1, 0, ("1", 30), ("1", 40)));
-        window.Context.Times.TakeWarnings().Describe("S1").Single().What.ShouldEndWith("the producer must make them unique");
+        Apply(window, 0, Row(0, 0, ("1", 30), ("1", 40)), Row(1, 0, ("1", 30), ("1", 30))).Rejected.ShouldHaveSingleItem()
+            .Reason.Detail.ShouldEndWith("the producer must make them unique.");
+        Text(window, "outputPowerPerGunAvg").ShouldEndWith("[30]]");
         // The warning names a field that distinguishes the keys.
         string[] rows = [.. Enumerable.Range(0, 4).Select(at => Row(at / 2, 0, ("1", at), ("2", at))[..^1] + $",\"volts\":{230 + at},\"host\":\"H{at % 2}\"}}")];
         Apply(DefaultTopics.Window(Realtime), 0, rows);

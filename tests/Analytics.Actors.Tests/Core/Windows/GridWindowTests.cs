@@ -52,10 +52,12 @@ public class GridWindowTests
     }
 
     [Fact]
-    public void A_gun_named_twice_has_the_value_named_last()
+    public void A_gun_may_be_named_twice_only_with_the_same_value()
     {
         var window = DefaultTopics.Window(Realtime);
-        window.Apply(DefaultTopics.Items(Gun("03:00:00", """["A","A"]""", "[9007199254740993,6]")), NowMs, NowMs);
+        window.Apply(DefaultTopics.Items(Gun("03:00:00", """["A","A"]""", "[9007199254740993,6]")), NowMs, NowMs)
+            .Rejected.ShouldHaveSingleItem().Reason.Code.ShouldBe("same-key");
+        window.Apply(DefaultTopics.Items(Gun("03:00:00", """["A","A"]""", "[6,6]")), NowMs, NowMs);
         Text(window.Shape()!, "outputPowerPerGunAvg").ShouldBe("[[0],[0],[0],[6]]");
         TopicWindows.Load(Realtime, DefaultTopics.Zone, window.Save()).SizeBytes.ShouldBe(window.SizeBytes, "nothing is left of the other one");
     }

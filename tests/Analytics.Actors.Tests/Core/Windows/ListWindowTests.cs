@@ -134,7 +134,6 @@ public class ListWindowTests
     {
         var topic = plan.Topic;
         var rows = entries.Select(entry => FieldsShape.ShapeOne(plan, entry.Item.Memory)).ToList();
-        if (rows.Count == 1 && !topic.Pad) return JsonOf(rows[0]);
         var present = rows.SelectMany(row => row?.Names ?? []).Distinct().ToList();
         if (present.Count == 0) return "none";
         var times = entries.Select(entry => entry.TimeMs).ToArray();

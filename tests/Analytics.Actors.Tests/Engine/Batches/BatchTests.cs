@@ -282,8 +282,8 @@ public class BatchTests
     [Fact]
     public void A_single_station_batch_is_stored_with_the_pending_call_of_its_station()
     {
-        var node = new CoreNode(OneModule()).Hold("m");
-        node.Produce(Meters, Values(1, "S1"));
+        var node = new CoreNode(HomeBatchTests.OfObjects()).Hold("m");
+        node.Produce(Meters, Values(1, "S1")[1..^1]);
         node.Restart();
         node.Events.OfType<BatchOpened>().Count().ShouldBe(1);
         node.Complete("m", "S1", Result("{}"));

@@ -12,14 +12,19 @@ public class HomeBatchTests
 {
     private const int Shards = 8;
 
+    /// <summary>Returns a pipeline whose records can name only one station.</summary>
+    internal static string OfObjects(string moduleOptions = "") => OneModule(moduleOptions).Replace("\"list\"", "\"object\"", StringComparison.Ordinal);
+
     [Fact]
     public void A_single_station_record_causes_no_messages_between_shards()
     {
-        var node = new CoreNode(OneModule(), new CoreNodeOptions { Shards = Shards });
-        for (var station = 0; station < 20; station++) node.Produce(Meters, Values(station, $"S{station}"));
+        var node = new CoreNode(OfObjects(), new CoreNodeOptions { Shards = Shards });
+        for (var station = 0; station < 20; station++) node.Produce(Meters, Values(station, $"S{station}")[1..^1]);
         node.Uploads("m").Select(upload => ((string)upload["batch_id"]!, Named(upload)))
             .ShouldBe(Enumerable.Range(0, 20).Select(station => ($"METERS:0:{station}", $"S{station}")), ignoreOrder: true);
         EntriesSent(node).ShouldBe(0);
+        // The batches of a list share one owner, so that they stay in order.
+        node = new CoreNode(OneModule(), new CoreNodeOptions { Shards = Shards });
         node.Produce(Meters, Values(1, "S1", "S2"));
         EntriesSent(node).ShouldBeGreaterThan(0);
     }
@@ -27,8 +32,8 @@ public class HomeBatchTests
     [Fact]
     public void A_single_station_batch_survives_a_restart()
     {
-        var node = new CoreNode(OneModule("\"batch\": { \"kind\": \"record\", \"deadline\": \"1h\" }"), new CoreNodeOptions { Shards = Shards }).Hold("m");
-        node.Produce(Meters, Values(7, "S1"));
+        var node = new CoreNode(OfObjects("\"batch\": { \"kind\": \"record\", \"deadline\": \"1h\" }"), new CoreNodeOptions { Shards = Shards }).Hold("m");
+        node.Produce(Meters, Values(7, "S1")[1..^1]);
         node.Advance(5_000);
         node.Restart();
         node.Advance(1_000);

@@ -65,6 +65,7 @@ public class PlainSourceTests
             node.Advance(1_000);
         }
 
+        node.Advance(2_000);
         node.Calls[^1].Input["states"]!.AsArray().Select(state => (string)state!["code"]!).ShouldBe(["A", "B", "C"]);
     }
 

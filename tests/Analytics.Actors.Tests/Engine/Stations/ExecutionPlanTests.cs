@@ -58,24 +58,21 @@ public class ExecutionPlanTests
     }
 
     [Fact]
-    public void A_failed_dependency_does_not_block_its_dependents()
+    public void The_dependents_of_a_failed_call_are_skipped_and_their_batches_end()
     {
         var node = new CoreNode(
             With(""" "a": { "topics": ["METERS"], "retries": 0 }, "b": { "topics": ["METERS"], "dependsOn": ["a"] }, "c": { "topics": [], "dependsOn": ["a"] } """));
         node.Module("a", call => (int)call.Input["value"]! == 1 ? Result("""{"a":7}""") : Error("broken"));
         node.Produce(Meters, Values(1, "S1"));
         node.Produce(Meters, Values(2, "S1"));
-        node.Calls.Select(call => call.Module).ShouldBe(["a", "b", "c", "a", "b"]);
-        var last = node.Calls[^1].Input;
-        ((int)last["value"]!, (int)last["a"]!).ShouldBe((2, 7), "the output of before");
-        Texts(last["_data_quality"]!["stale_topics"]).ShouldBe(["MODULE-OUTPUT-A"]);
+        node.Calls.Select(call => call.Module).ShouldBe(["a", "b", "c", "a"]);
         Texts(node.Calls[1].Input["_data_quality"]!["stale_topics"]).ShouldBeEmpty();
         node.Uploads("c").Count.ShouldBe(1, "only the missing output would have called it");
         node.Events.OfType<BatchCompleted>().Count(completed => completed.Module == "c").ShouldBe(2, "it has answered nothing");
     }
 
     [Fact]
-    public void An_output_from_a_later_record_is_marked_stale_in_the_call_for_a_record_that_had_no_result()
+    public void A_dependent_never_gets_the_result_of_a_later_record()
     {
         var node = new CoreNode(
             With(""" "a": { "topics": ["METERS"] }, "b": { "topics": ["METERS"] }, "c": { "topics": ["METERS"], "dependsOn": ["a", "b"] } """)).Hold("b");
@@ -85,11 +82,11 @@ public class ExecutionPlanTests
         node.Restart();
         for (var value = 1; value <= 2; value++) node.Complete("b", "S1", Result("""{"b":1}"""));
         node.Calls.Where(call => call.Module == "c").Select(call => ((int)call.Input["value"]!, Texts(call.Input["_data_quality"]!["stale_topics"]).Count()))
-            .ShouldBe([(1, 1), (2, 0)]);
+            .ShouldBe([(2, 0)]);
     }
 
     [Fact]
-    public void A_fallback_uses_the_result_of_the_previous_record_even_if_that_result_is_late()
+    public void A_dependent_never_gets_the_result_of_the_previous_record()
     {
         var node = new CoreNode(
             With(""" "a": { "topics": ["METERS"] }, "b": { "topics": [], "dependsOn": ["a"] }, "c": { "topics": ["METERS"], "dependsOn": ["b"] } """)).Hold(
@@ -98,7 +95,7 @@ public class ExecutionPlanTests
         for (var value = 1; value <= 3; value++) node.Produce(Meters, Values(value, "S1"));
         node.Restart();
         for (var value = 1; value <= 2; value++) node.Complete("b", "S1", Result($$"""{"b":{{value}}}"""));
-        node.Calls.Where(call => call.Module == "c").Select(call => ((int)call.Input["value"]!, (int)call.Input["b"]!)).ShouldBe([(1, 1), (2, 2), (3, 2)]);
+        node.Calls.Where(call => call.Module == "c").Select(call => ((int)call.Input["value"]!, (int)call.Input["b"]!)).ShouldBe([(1, 1), (2, 2)]);
     }
 
     [Fact]
@@ -149,16 +146,17 @@ public class ExecutionPlanTests
         node.Produce(Meters, Values(1, "S1"));
         node.Produce(Meters, Values(2, "S1"));
         node.Complete("a", "S1", TimedOut, releases: false);
-        node.Calls.Select(call => call.Module).ShouldBe(["a", "b"]);
         node.Advance(9_999);
-        node.Calls.Count.ShouldBe(2);
+        EndedBatches().ShouldBe(1);
         node.Advance(1);
-        node.Calls.Select(call => (call.Module, (int)call.Input["value"]!)).ShouldBe([("a", 1), ("b", 1), ("b", 2)]);
+        EndedBatches().ShouldBe(2);
         node.Produce(Meters, Values(3, "S1"));
-        node.Calls.Count.ShouldBe(4, "nobody waits for what stands behind it any more");
+        EndedBatches().ShouldBe(3, "nobody waits for what stands behind it any more");
         node.Release(node.Calls[0].Call.Id);
         node.Complete("a", "S1", Result("""{"a":7}"""));
-        node.Calls.Count(call => call.Module == "b").ShouldBe(3, "it has been called for that record");
+        node.Calls.ShouldNotContain(call => call.Module == "b", "it was skipped for these records");
+
+        int EndedBatches() => node.Events.OfType<BatchCompleted>().Count(completed => completed.Module == "b");
     }
 
     [Fact]

@@ -108,7 +108,7 @@ public class OrderTests
         node.Complete("m", "S1", Result("{}"));
         Numbers(node).ShouldBe(["1", "2"]);
         node.Events.OfType<OrderLate>().ShouldBeEmpty();
-        node.Uploads("m").Select(upload => (string)upload["batch_id"]!).ShouldBe(["ORDERS:0:1", "ORDERS:0:0"]);
+        node.Uploads("m").Select(upload => (string)upload["batch_id"]!).ShouldBe(["ORDERS:0:0", "ORDERS:0:1"]);
     }
 
     [Fact]

@@ -16,7 +16,7 @@ public class SilenceTests
         var pipeline = PipelineFiles.DefaultConfiguration();
         var first = pipeline.Topics[DefaultTopics.Order];
         var second = first with { Name = "OTHER-ORDERS" };
-        pipeline = pipeline with { Topics = pipeline.Topics.Append(KeyValuePair.Create(second.Name, second)).ToDictionary(),
+        pipeline = pipeline with { Topics = new[] { first, second }.ToDictionary(topic => topic.Name),
             Modules = pipeline.Modules.Take(0).ToDictionary() };
         var station = new Station("S1", StationContexts.Create(pipeline));
         station.NextDueMs.ShouldBeNull();

@@ -46,7 +46,7 @@ public class SpanTests
     }
 
     [Fact]
-    public void A_late_entry_is_dead_lettered_and_one_station_does_not_close_the_spans_of_another()
+    public void A_late_entry_revises_its_window_and_one_station_does_not_close_the_spans_of_another()
     {
         var node = Node(OneModule(Minutes));
         Send(node, "FAST", 21);
@@ -56,7 +56,9 @@ public class SpanTests
         Spans(node).ShouldBe(["FAST 02:13:00 [21]"]);
         Send(node, "SLOW", 30);
         Send(node, "FAST", 31);
-        node.DeadLetters.ShouldHaveSingleItem()["reason"]!.GetValue<string>().ShouldBe("late-entry");
+        node.Advance(1_500);
+        node.DeadLetters.ShouldBeEmpty();
+        Spans(node).ShouldContain("FAST 02:13:00 [21,31]");
         Send(node, "SLOW", 100);
         Spans(node).ShouldContain("SLOW 02:13:00 [21,30]");
     }
@@ -144,7 +146,7 @@ public class SpanTests
     {
         foreach (var isCorrected in new[] { true, false })
         {
-            var late = isCorrected ? """, "late": { "correct": "10min" } """ : "";
+            var late = isCorrected ? "" : """, "late": { "correct": "1s" } """;
             var node = new CoreNode(With($$""" "m": { "topics": ["METERS", "PARAMS"], "requires": "any", "trigger": { "window": "1min"{{late}} } } """))
                 .Module("m", call => Result(new JsonObject { ["seen"] = Text(call.Input["value"]) + " " + Text(call.Input["capacity"]) }.ToJsonString()));
             Send(node, "S1", 21);
@@ -195,7 +197,8 @@ public class SpanTests
         Send(node, "S1", 185);
         Windows(node).ShouldBe(["02:12:00 02:15:00 [30,110]", "02:15:00 02:16:00 [130]"]);
         Send(node, "S1", 115);
-        node.DeadLetterReasons.ShouldBe(["late-entry"]);
+        node.Advance(1_500);
+        Windows(node).Last().ShouldBe("02:12:00 02:15:00 [30,110,115]");
     }
 
     [Fact]

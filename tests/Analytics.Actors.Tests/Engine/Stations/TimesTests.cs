@@ -80,7 +80,10 @@ public class TimesTests
             node.Produce(Meters, $$"""{"stationId":"S1","id":"D1","value":{{value}},"at":"2025-11-13T{{at}}"}""");
         node.Calls.Count.ShouldBe(2);
         node.Calls[^1].Input["value"]!.ToJsonString().ShouldContain("4");
-        node.Events.OfType<WarningsRaised>().Sum(raised => raised.Warnings.Outdated).ShouldBe(2);
+        // An appended item is an event, which no call has seen.
+        var isEvent = mode == "\"mode\": \"append\"";
+        node.DeadLetterReasons.ShouldBe(isEvent ? ["late-entry", "late-entry"] : []);
+        node.Events.OfType<WarningsRaised>().Sum(raised => raised.Warnings.Outdated).ShouldBe(isEvent ? 0 : 2);
     }
 
     [Fact]

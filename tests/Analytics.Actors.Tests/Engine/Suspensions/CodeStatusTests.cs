@@ -24,7 +24,7 @@ public sealed class CodeStatusTests
     [Fact]
     public void New_code_starts_without_the_calls_of_the_previous_code()
     {
-        bench.Fail("A");
+        bench.End(bench.Begin("A", isRepeat: true), CoreNode.Error("bad"));
         bench.End(bench.Begin("B"), Success);
         (Status.Successes, Status.Failures).ShouldBe((1, 1));
         bench.Supervisor["m"].CodeReplaced(bench.NowMs);

@@ -23,18 +23,33 @@ public class ModuleSupervisorTests
     }
 
     [Fact]
-    public void A_failure_is_final_after_a_later_success_or_when_no_evidence_is_left()
+    public void A_failure_is_final_only_after_a_later_success()
     {
         var slow = bench.Begin("slow");
-        bench.Fail("a");
+        bench.FailAgain("a");
         bench.Advance(60_000);
         bench.Outcomes.ShouldBeEmpty();
         bench.End(slow, Result("{}"));
-        bench.Fail("b");
-        bench.Advance(2_900);
         bench.Outcomes.ShouldBe(["a Error", "slow Result"]);
-        bench.Advance(100);
+
+        // No other call comes, so the successful one is repeated.
+        bench.FailAgain("b");
+        bench.Advance(3_100);
+        bench.Outcomes.Count.ShouldBe(2);
+        bench.End(bench.Started.ShouldHaveSingleItem().Call, Result("{}"));
         bench.Outcomes[^1].ShouldBe("b Error");
+    }
+
+    [Fact]
+    public void One_failed_station_suspends_a_module_whose_successful_call_fails_too()
+    {
+        bench.End(bench.Begin("other"), Result("{}"));
+        bench.Advance(10_000);
+        bench.Fail("a");
+        bench.ProbeOutcome = Error("down");
+        bench.Advance(3_100);
+        bench.IsSuspended.ShouldBeTrue();
+        bench.Outcomes.ShouldBe(["other Result", "a Deferred"]);
     }
 
     [Fact]
@@ -58,7 +73,7 @@ public class ModuleSupervisorTests
             bench.Advance(2_000);
         }
 
-        bench.Outcomes.ShouldBe(["a Error"]);
+        bench.Outcomes.ShouldBe(["a Deferred"]);
     }
 
     [Fact]
@@ -199,6 +214,7 @@ public class ModuleSupervisorTests
     {
         foreach (var station in (string[])["a", "b", "c"])
         {
+            bench.End(bench.Begin("slow", recordMs: 50), Result("{}"));
             bench.Fail(station);
             bench.Advance(1_000);
             bench.End(bench.Begin("slow", recordMs: 50), Result("{}"));
@@ -206,13 +222,13 @@ public class ModuleSupervisorTests
 
         bench.IsSuspended.ShouldBeFalse();
         bench.Advance(3_100);
-        bench.Outcomes.Skip(3).ShouldBe(["a Deferred", "b Deferred", "c Deferred"]);
+        bench.Outcomes.Skip(6).ShouldBe(["a Deferred", "b Deferred", "c Deferred"]);
     }
 
     [Fact]
     public void A_success_for_an_older_record_does_not_hide_failures_from_other_nodes()
     {
-        bench.Fail("a", "b");
+        bench.FailAgain("a", "b");
         bench.End(bench.Begin("slow", recordMs: 50), Result("{}"));
         bench.Advance(500);
         var (_, evidence) = bench.Messages.OfType<EvidenceCounted>().ShouldHaveSingleItem();
@@ -246,7 +262,7 @@ public class ModuleSupervisorTests
     [Fact]
     public void A_bad_station_that_is_ahead_of_all_others_waits_for_a_minute_at_most()
     {
-        bench.Fail("a");
+        bench.FailAgain("a");
         while (!bench.Outcomes.Contains("a Error") && bench.NowMs < 100_000)
         {
             bench.Advance(1_000);
@@ -274,14 +290,14 @@ public class ModuleSupervisorTests
     }
 
     [Fact]
-    public void A_fleet_that_is_too_small_for_a_suspension_renews_its_workers_but_a_known_bad_station_does_not()
+    public void One_station_that_worked_suspends_a_module_but_a_known_bad_station_does_not()
     {
         for (var call = 0; call < 5; call++) bench.End(bench.Begin("bad", hasWorked: false), Error("bad"));
+        bench.Advance(7_000);
+        bench.IsSuspended.ShouldBeFalse();
         bench.Fail("a");
         bench.Advance(7_000);
-        bench.Renewals.ShouldBe(0);
-        bench.End(bench.Begin("a", hasWorked: false), Error("down"));
-        bench.Renewals.ShouldBe(1);
+        bench.IsSuspended.ShouldBeTrue();
     }
 
     [Fact]
@@ -363,15 +379,15 @@ public class ModuleSupervisorTests
     [Fact]
     public void The_newest_input_refutes_a_bad_record_whose_timestamp_is_ahead()
     {
-        void FailBadRecord()
+        void FailBadRecord(bool isRepeat)
         {
-            foreach (var station in (string[])["a", "b", "c"]) bench.End(bench.Begin(station, recordMs: 600_000), Error("bad"));
+            foreach (var station in (string[])["a", "b", "c"]) bench.End(bench.Begin(station, recordMs: 600_000, isRepeat: isRepeat), Error("bad"));
         }
 
         (bench.Offer, bench.ProbeOutcome) = (kind => kind == ProbeKind.Newest ? bench.NewCall("d", 1_000) : null, Result("{}"));
-        FailBadRecord();
+        FailBadRecord(isRepeat: false);
         bench.Advance(3_000);
-        FailBadRecord();
+        FailBadRecord(isRepeat: true);
         bench.End(bench.Started[^1].Call, Result("{}"));
         bench.Outcomes.TakeLast(3).ShouldBe(["a Error", "b Error", "c Error"]);
     }

@@ -70,6 +70,12 @@ internal sealed class SupervisorBench : ISupervisorHost
         foreach (var station in failing) End(Begin(station), CoreNode.Error("down"));
     }
 
+    /// <summary>Fails calls that have had their one repetition.</summary>
+    public void FailAgain(params string[] failing)
+    {
+        foreach (var station in failing) End(Begin(station, isRepeat: true), CoreNode.Error("down"));
+    }
+
     public void Advance(long ms)
     {
         for (var untilMs = NowMs + ms; NowMs < untilMs;)

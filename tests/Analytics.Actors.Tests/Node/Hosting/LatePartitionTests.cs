@@ -97,7 +97,7 @@ public sealed class LatePartitionTests : IDisposable
     }
 
     private static string Declaring(params string[] topics) => Build(
-        string.Join(',', topics.Select(topic => $$""" "{{topic}}": { "envelope": "list", "fields": [{ "from": "value", "as": "{{topic}}" }] } """)),
+        string.Join(',', topics.Select(topic => $$""" "{{topic}}": { "envelope": "list", "warm": "0s", "fields": [{ "from": "value", "as": "{{topic}}" }] } """)),
         $$""" "m": { "topics": [{{string.Join(',', topics.Select(topic => $"\"{topic}\""))}}], "requires": "any", "coalesce": "every" } """);
 
     private async Task<LiveNode> StartAsync(string id, NodeRoles? roles = null)

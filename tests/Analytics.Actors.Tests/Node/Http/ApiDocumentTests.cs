@@ -41,7 +41,7 @@ public sealed class ApiDocumentTests(LiveNodeFixture fixture) : IClassFixture<Li
             ["/api/v1/modules/skip"] = """{"module": "load_prediction", "by": "anna"}""",
             ["/api/v1/modules/reload"] = """{"module": "load_prediction", "by": "anna"}""",
             ["/api/v1/modules/reset-state"] = """{"module": "load_prediction", "by": "anna"}""",
-            ["/api/v1/positions"] = """{"topic": "SCHEDULE-CAR-ORDER", "to": "earliest", "by": "anna"}""",
+            ["/api/v1/positions"] = """{"topic": "SCHEDULE-CAR-ORDER", "to": "earliest", "partition": "all", "by": "anna"}""",
             ["/api/v1/dead-letters/replay"] = """{"ids": ["9-99"], "by": "anna"}""",
             ["/api/v1/dead-letters/discard"] = $$"""{"ids": ["{{deadLetterId}}"], "by": "anna"}""",
             ["/api/v1/config/plan"] = pipeline,

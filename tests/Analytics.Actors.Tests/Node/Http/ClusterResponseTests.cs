@@ -109,7 +109,7 @@ public sealed class ClusterResponseTests : IDisposable
             {
                 var shown = await node.ReadAsync($"/api/v1/stations/{station}");
                 ((string)shown["node"]!, shown["stale"]).ShouldBe((ownerOf[station], null), station);
-                shown["windows"]!["METERS"]!["input"]!["value"]!.ToJsonString().ShouldBe("1");
+                shown["windows"]!["METERS"]!["input"]!["value"]!.ToJsonString().ShouldBe("[1]");
                 // An id with an extra character gets a suggestion, whichever node owns either id.
                 ((string?)(await node.ReadAsync($"/api/v1/stations/{station}x/why"))["near"]).ShouldBe(station);
                 var why = await node.ReadAsync($"/api/v1/stations/{station}/why");
@@ -212,7 +212,7 @@ public sealed class ClusterResponseTests : IDisposable
         var shown = await node.ReadAsync($"/api/v1/stations/{station}");
         ((bool)shown["stale"]!, (string)shown["node"]!, (bool)shown["paused"]!).ShouldBe((true, "node-2", true));
         ((double)shown["age_seconds"]!).ShouldBeInRange(0, 60);
-        shown["windows"]!["METERS"]!["input"]!["value"]!.ToJsonString().ShouldBe("1");
+        shown["windows"]!["METERS"]!["input"]!["value"]!.ToJsonString().ShouldBe("[1]");
         var why = await node.ReadAsync($"/api/v1/stations/{station}/why");
         ((string)why["summary"]!, (bool)why["known"]!, (string)why["node"]!)
             .ShouldBe(("Node node-2, which owns the station's shard, is unreachable.", true, "node-1"));

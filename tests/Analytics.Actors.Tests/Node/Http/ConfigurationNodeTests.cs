@@ -124,25 +124,35 @@ public sealed class ConfigurationNodeTests : IDisposable
     }
 
     [Fact]
-    public async Task A_node_that_starts_with_another_file_runs_what_is_stored()
+    public async Task A_restart_applies_an_edited_file_but_keeps_a_version_that_was_applied_since()
     {
         using var broker = LiveNode.StartBroker(PipelineFiles.Valid(Text("stationId", 2, true)));
-        await using (var first = NewNode(broker, "node-1", []))
+        await RestartAsync(Text("stationId", 2, true), _ => Task.CompletedTask);
+        await RestartAsync(Text("otherId", 3, true), async node =>
         {
-            await first.StartAsync();
-            await first.WaitReadyAsync();
-        }
+            node.Host.Pipeline.Topics["A"].StationPaths.ShouldBe(["otherId"]);
+            (await RunAsync(node, "apply", Text("thirdId", 3, true), "--expect", "7")).Code.ShouldBe(CommandRoot.BadArguments);
+            await ApplyAsync(node, PipelineFiles.ValidAsWritten(Text("thirdId", 3, true)).WithTestTimeouts().Text, node);
+        });
+        await RestartAsync(Text("otherId", 3, true), async node =>
+        {
+            node.Host.Pipeline.Topics["A"].StationPaths.ShouldBe(["thirdId"]);
+            (await RunAsync(node, "apply", Text("thirdId", 3, false))).Text.ShouldContain("Add --yes");
+            await ApplyAsync(node, Text("fourthId", 3, true), node);
+        });
+        // This edit was applied while the node ran, and a later version has replaced it.
+        await RestartAsync(Text("thirdId", 3, true), node => Task.Run(() => node.Host.Pipeline.Topics["A"].StationPaths.ShouldBe(["fourthId"])));
+        var refusal = await Should.ThrowAsync<Exception>(() => RestartAsync(Text("thirdId", 3, false), _ => Task.CompletedTask));
+        refusal.Message.ShouldContain("no change that loses data");
 
-        await using var second = new LiveNode(LiveNode.Options(broker.BootstrapServers, folder.FullName), PipelineFiles.Valid(Text("otherId", 3, true)),
-            Module("count"), Module("extra"));
-        await second.StartAsync();
-        await second.WaitReadyAsync();
-        second.Host.Pipeline.Topics["A"].StationPaths.ShouldBe(["stationId"]);
-        second.Host.Running!.ConfigurationWatcher.RunningVersion.ShouldBe(1);
-        (await second.GetAsync("/api/v1/config?version=2")).Status.ShouldBe(HttpStatusCode.NotFound);
-        (await RunAsync(second, "apply", Text("otherId", 3, true), "--expect", "7")).Code.ShouldBe(CommandRoot.BadArguments);
-        await ApplyAsync(second, Text("otherId", 3, true), second);
-        second.Host.Pipeline.Topics["A"].StationPaths.ShouldBe(["otherId"]);
+        async Task RestartAsync(string text, Func<LiveNode, Task> check)
+        {
+            await using var node = new LiveNode(LiveNode.Options(broker.BootstrapServers, folder.FullName), PipelineFiles.ValidAsWritten(text),
+                Module("count"), Module("extra"));
+            await node.StartAsync();
+            await node.WaitReadyAsync();
+            await check(node);
+        }
     }
 
     [Fact]
@@ -309,7 +319,7 @@ public sealed class ConfigurationNodeTests : IDisposable
 
     private async Task<string> ApplyAsync(LiveNode node, string text, LiveNode other)
     {
-        var (code, output) = await RunAsync(node, "apply", text, "--by", "张", "--comment", "a test", "--wait", $"{Waiting.Timeout.TotalSeconds:0}");
+        var (code, output) = await RunAsync(node, "apply", text, "--yes", "--by", "张", "--comment", "a test", "--wait", $"{Waiting.Timeout.TotalSeconds:0}");
         code.ShouldBe(CommandRoot.Done, output);
         output.ShouldContain("every node runs it");
         await other.WaitUntilAsync("the other node runs it too", () => Task.FromResult(other.Host.Running!.ConfigurationWatcher.RunningVersion == node.Host.Running!.ConfigurationWatcher.RunningVersion));

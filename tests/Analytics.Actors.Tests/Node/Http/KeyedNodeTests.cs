@@ -240,7 +240,7 @@ public sealed class KeyedNodeTests : IDisposable
     private static async Task<(HttpStatusCode Status, JsonNode Body)> SetAsync(LiveNode node, string to, int? partition)
     {
         var request = new JsonObject { ["topic"] = Meter, ["to"] = to, ["by"] = "test" };
-        if (partition is { } one) request["partition"] = one;
+        request["partition"] = partition is { } one ? one : "all";
         using var content = new StringContent(request.ToJsonString(), Encoding.UTF8, "application/json");
         using var response = await node.Http.PostAsync(new Uri(node.Server.Address!, "/api/v1/positions"), content);
         return (response.StatusCode, JsonNode.Parse(await response.Content.ReadAsStringAsync())!);

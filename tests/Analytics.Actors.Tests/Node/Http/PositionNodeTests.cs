@@ -162,8 +162,9 @@ public sealed class PositionNodeTests : IDisposable
         await node.WaitReadyAsync();
         foreach (var (body, status, expected) in new[]
         {
-            ("""{"topic": "NOPE", "to": "latest"}""", HttpStatusCode.BadRequest, Meter),
-            ("""{"topic": "SCHEDULE-DEVICE-METER", "to": "yesterday"}""", HttpStatusCode.BadRequest, "earliest, latest, or a timestamp"),
+            ("""{"topic": "NOPE", "to": "latest", "partition": "all"}""", HttpStatusCode.BadRequest, Meter),
+            ("""{"topic": "SCHEDULE-DEVICE-METER", "to": "yesterday", "partition": 0}""", HttpStatusCode.BadRequest, "earliest, latest, or a timestamp"),
+            ("""{"topic": "SCHEDULE-DEVICE-METER", "to": "latest"}""", HttpStatusCode.BadRequest, "NUMBER or \"all\""),
             ("""{"topic": "SCHEDULE-DEVICE-METER", "to": "latest", "partition": 2}""", HttpStatusCode.BadRequest, "partitions are 0 to 1"),
             ("""{"topic": "SCHEDULE-DEVICE-METER"}""", HttpStatusCode.BadRequest, "\"to\": POSITION"),
             ("[1]", HttpStatusCode.BadRequest, "must be"),
@@ -180,7 +181,7 @@ public sealed class PositionNodeTests : IDisposable
         using var refused = await node.Http.PostAsync(new Uri(node.Server.Address!, "/api/v1/positions"), form);
         refused.StatusCode.ShouldBe(HttpStatusCode.UnsupportedMediaType, "a page of another site can send a form");
         (await new NodeFacade(node.Host).Stored.PositionsAsync()).Values.ShouldAllBe(row => row.Incarnation == 0);
-        await Should.ThrowAsync<BadArgumentsException>(() => RunAsync("set", Meter, "--to", "yesterday", "--address", node.Address));
+        await Should.ThrowAsync<BadArgumentsException>(() => RunAsync("set", Meter, "--partition", "all", "--to", "yesterday", "--address", node.Address));
     }
 
     private static async Task<IReadOnlyList<JsonNode>> Positions(LiveNode node, string topic) =>

@@ -118,7 +118,7 @@ public partial class LogEventTests
     [Fact]
     public void Events_that_the_manual_mentions_exist()
     {
-        var mentioned = Repository.Files("docs", "*.md").Append(Path.Combine(Repository.Root, "README.md"))
+        var mentioned = Repository.Files("docs", "*.md").Append(Path.Combine(Repository.Root, "README.md")).Append(Path.Combine(Repository.Root, "CHANGELOG.md"))
             .Where(file => Path.GetFileName(file) is not ("architecture.md" or "testing.md"))
             .SelectMany(File.ReadLines).Where(line => AboutLogs().IsMatch(line))
             .SelectMany(line => QuotedName().Matches(line).Select(match => match.Groups[1].Value)).ToHashSet();

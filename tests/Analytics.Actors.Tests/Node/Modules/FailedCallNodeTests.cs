@@ -131,9 +131,13 @@ public sealed class FailedCallNodeTests : IAsyncLifetime
     [Fact]
     public async Task A_replay_warns_of_the_dependents_that_have_run_without_the_result()
     {
-        await StartAsync(Chain + """, "both": { "topics": ["METERS"], "dependsOn": ["m"], "code": "python:model:plain" }""", "assert data['kw'] == 1");
+        await StartAsync(Chain + """
+            , "skipped": { "topics": ["METERS"], "dependsOn": ["m"], "code": "python:model:plain" },
+            "both": { "topics": ["METERS"], "dependsOn": [{ "module": "m", "wait": false }], "requires": ["METERS"], "code": "python:model:plain" }
+            """, "assert data['kw'] == 1");
         await SendAsync(1, 2);
         await UploadsAsync("both", 2);
+        await Node.WaitUntilAsync("the failed call", async () => (await Node.ReadAsync("/api/v1/dead-letters")).AsArray().Count > 0);
         await WriteAsync("pass");
         await CommandRun.AtAsync(Node, "modules", "reload", "m");
         var warnings = (await RunAsync("replay", "--module", "m", "--with-handler")).Error;

@@ -22,7 +22,7 @@ public sealed class PipelineRunTests : IDisposable
         run.InputsOf("sum").Select(input => input.Station).ShouldBe(["S1", "S1", "S1", "S2"], ignoreOrder: true);
         run.ResultsOf("sum").Select(result => result.GetProperty("sum").GetDouble()).ShouldBe([1, 3, 6, 3], ignoreOrder: true);
         run.UploadsOf("sum").Select(upload => upload.GetProperty("batch_id").GetString()).ShouldBe(["A:0:0", "B:0:0", "A:0:1"], ignoreOrder: true);
-        run.UploadsOf("other").ShouldBeEmpty();
+        Should.Throw<ArgumentException>(() => run.UploadsOf("other"));
     }
 
     [Fact]

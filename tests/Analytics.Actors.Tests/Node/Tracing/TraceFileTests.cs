@@ -52,7 +52,7 @@ public class TraceFileTests
     public void Every_effect_is_written_as_a_line_with_its_event_type()
     {
         var lines = Events(Run(EveryKind, "after", _ => throw new InvalidOperationException("broken")));
-        lines.Select(line => (string)line["event"]!).Distinct().Order().ShouldBe(["applied", "call", "dead-letter", "timer", "upload"]);
+        lines.Select(line => (string)line["event"]!).Distinct().Order().ShouldBe(["applied", "call", "dead-letter", "failed", "timer", "upload"]);
 
         lines.First(line => Is(line, "applied")).ToJsonString().ShouldBe("""{"event":"applied","station":"","topic":"CALENDAR"}""");
         lines.Count(line => Is(line, "applied") && (string)line["topic"]! == Meters).ShouldBe(4);

@@ -217,12 +217,12 @@ public class AsyncModuleTests
         async def forever():
             try: await asyncio.Event().wait()
             finally: print("finally")
-        async def f(station, data, state): return loop is asyncio.get_running_loop() and not task.done()
-        async def g(inputs): return {"S1": {"same": await f("S1", {}, {})}}
+        async def f(station, data, state): return {"same": loop is asyncio.get_running_loop() and not task.done()}
+        async def g(inputs): return {"S1": await f("S1", {}, {})}
         testing.run_async(load())
         asyncio.run(asyncio.sleep(0))
         print(testing.call(f, "S1", {}, {}), testing.call(f, "S1", {}, {}), testing.call_vectorized(g, {"S1": {}}))
-        """)).ShouldBe("True True {'S1': {'same': True}}\nfinally\n");
+        """)).ShouldBe("{'same': True} {'same': True} {'S1': {'same': True}}\nfinally\n");
 
     private protected ModuleFolder Create(string code, int threads = 1) => new(Preamble + code, python: Python) { Limits = new WorkerLimits(1, threads) };
 

@@ -76,8 +76,8 @@ public sealed class CallEnvironmentTests
                 database = sqlite3.connect(":memory:")
             def f(station, data, state):
                 signal.signal(signal.SIGALRM, signal.SIG_IGN)
-                state["last"] = database.execute("SELECT 7").fetchone()
-                return {"seen": "-".join(map(str, [*state["last"], hash("text"), os.environ["OMP_NUM_THREADS"]]))}
+                state["last"] = list(database.execute("SELECT 7").fetchone())
+                return {"seen": "-".join(map(str, [*state["last"], hash("text"), os.environ["OMP_NUM_THREADS"]])), "ratio": float("inf")}
             """) { Limits = NodeConfiguration.CodeFor("pipeline.json").WorkersOf("default") };
         var seen = Text((await folder.CallAsync()).Json).Split('"')[3];
         var warning = folder.Warnings.ShouldHaveSingleItem();

@@ -87,20 +87,21 @@ public sealed class ConversionLossTests
         """)).ShouldBe("right");
 
     [Theory]
-    [InlineData("def f(station, data, state):", "")]
-    [InlineData("async def f(station, data, state):", "")]
-    [InlineData("def f(inputs, state):\n    (station, state), = state.items()", "\"vectorized\": true")]
-    public async Task A_node_warns_once_for_all_keys_and_processes(string head, string keys)
+    [InlineData("def f(station, data):", "result", "")]
+    [InlineData("async def f(station, data):", "result", "")]
+    [InlineData("def f(inputs):\n    station, = inputs", "{station: result}", "\"vectorized\": true")]
+    public async Task A_node_warns_once_for_all_stations_and_processes(string head, string returned, string keys)
     {
-        await using var folder = new ModuleFolder($"import os\n{head}\n    state[int(station)] = int(station) or os._exit(1)\n    return {{}}").Use(keys);
+        await using var folder = new ModuleFolder(
+            $"import os\n{head}\n    result = {{'ratio': float('inf') * (int(station) or os._exit(1))}}\n    return {returned}").Use(keys);
         await folder.CallAsync("2");
         await folder.CallAsync("3");
         await Should.ThrowAsync<ModuleCallException>(() => folder.CallAsync("0"));
         await folder.CallAsync("4");
-        const string Expected =
-            "Lossy conversion in module m: the state has the key 2, but the next call receives the string '2'. Use str(key) to write and to read.";
-        folder.Warnings.Where(warning => !warning.Contains("died")).ShouldBe([Expected]);
-        ((PythonModule)folder.Module).Workers.Status.Notes.ShouldContain(Expected);
+
+        var warning = folder.Warnings.Where(warning => !warning.Contains("died")).ShouldHaveSingleItem();
+        warning.ShouldStartWith("Lossy conversion in module m: result['ratio']");
+        ((PythonModule)folder.Module).Workers.Status.Notes.ShouldContain(warning);
     }
 }
 

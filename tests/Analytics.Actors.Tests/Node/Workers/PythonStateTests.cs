@@ -21,7 +21,9 @@ public sealed class PythonStateTests
                     return state.clear()
                 state["n"] = state.get("n", 0) + 1
                 if station_id == "convert":
-                    state.update({1: datetime.date(2025, 5, 1), "nan": float("nan")})
+                    state["day"] = datetime.date(2025, 5, 1)
+                if station_id == "key":
+                    state[1] = 10
                 if station_id == "object":
                     state["model"] = object()
                 if station_id == "large":
@@ -36,7 +38,8 @@ public sealed class PythonStateTests
         (await CallAsync("read", One)).ShouldBe((One, ""));
         (await CallAsync("none", One)).ShouldBe(("waiting", Two));
         (await CallAsync("clear", One)).ShouldBe(("", "{}"));
-        (await CallAsync("convert", "")).State.ShouldBe("""{"n":1,"1":"2025-05-01","nan":null}""");
+        (await FailureAsync("convert")).ShouldContain("cannot save the state");
+        (await FailureAsync("key")).ShouldContain("the state has the key 1, but the next call would receive the string '1'");
         (await FailureAsync("raise")).ShouldStartWith("ValueError: failed");
         (await FailureAsync("object")).ShouldContain("cannot save the state: the state contains an object, which is not JSON serializable");
         (await FailureAsync("large")).ShouldContain("the limit is 262144. Its largest entry is 'history'");

@@ -29,7 +29,7 @@ public sealed class DerivedTopicNodeTests : IDisposable
             await platform.SendAsync("SITES", """{"id": "CP1", "station": "S1"}""");
             await node.WaitUntilAsync("the entry of CP1", async () => (await node.ReadAsync("/api/v1/station/why?id=CP1"))["device"] is not null);
             await SendAsync("CP1", """{"kw": 1, "alarm": "hot"}""");
-            await WaitForAsync(node, "S1", "POWER", "kw", "1");
+            await WaitForAsync(node, "S1", "POWER", "kw", "[1]");
             await WaitForAsync(node, "S1", "ALARMS", "alarm", "\"hot\"");
             await SendAsync("CP1", """{"kw": "2"}""");
             await SendAsync("CP2", """{"kw": 3}""");
@@ -48,7 +48,7 @@ public sealed class DerivedTopicNodeTests : IDisposable
         await using var restarted = await StartAsync(broker, lenient);
         await CheckDevicesAsync(restarted);
         await platform.SendAsync("SITES", """{"id": "CP2", "station": "S2"}""");
-        await WaitForAsync(restarted, "S2", "POWER", "kw", "4");
+        await WaitForAsync(restarted, "S2", "POWER", "kw", "[4]");
         (await CommandRun.AtAsync(restarted, "dead-letters", "replay", "--all", "--by", "anna")).Code.ShouldBe(0);
         await WaitForAsync(restarted, "S2", "POWER", "kw", "[3,4]");
         await WaitForAsync(restarted, "S1", "POWER", "kw", "[1,2]");

@@ -12,6 +12,7 @@ public class ForecastDeclarationTests
 
     private static PipelineReadResult Read(string forecast, string period = "1h", string topic = "LOAD") => ChargingPipeline.Read(Encoding.UTF8.GetBytes($$"""
         {
+          "timeZone": "+08:00",
           "topics": {
             "LOAD": { "time": "time", "period": "{{period}}", "window": 7,
                       "shape": { "kind": "grid", "times": "time", "keys": "gunNo", "series": ["gunKw"], "rowSeries": ["kw"] } },

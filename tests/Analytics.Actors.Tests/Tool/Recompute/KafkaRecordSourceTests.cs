@@ -1,5 +1,6 @@
 using System.Text;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Pipeline.History;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Offline;

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Records.Binary;
+using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Tests.Node.Http;
 using Analytics.Actors.Tests.Tool.Cli;
@@ -125,7 +125,7 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
         {
             var id = (string)Json(fetched)["batch_id"]!;
             (Encoding.UTF8.GetString(fetched.Record.Key!.Value.Span), fetched.Header("aa-batch"), fetched.Header("aa-recomputed")).ShouldBe((id, id, "true"));
-            fetched.Record.Partition.Partition.ShouldBe(Murmur2.Partition(id, LiveNode.Partitions));
+            fetched.Record.Partition.Partition.ShouldBe(Placement.OfBatch(id, LiveNode.Partitions));
         }
 
         // The deduplication that the manual recommends drops none of them.

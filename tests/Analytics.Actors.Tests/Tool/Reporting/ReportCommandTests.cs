@@ -61,7 +61,7 @@ public sealed class ReportCommandTests(BrokerFixture fixture) : IClassFixture<Br
     public async Task A_pipeline_supplies_the_transform_and_the_limit_of_a_silence()
     {
         var pipeline = files.Write("pipeline.json", ["""
-            { "lookups": { "sites": { "entries": { "xA": "site" } } }, "modules": {},
+            { "timeZone": "+08:00", "lookups": { "sites": { "entries": { "xA": "site" } } }, "modules": {},
               "topics": { "UP": { "source": "in", "ocpp": "availability", "offlineAfter": "3h", "station": { "lookup": "sites", "by": "charger" },
                                   "transform": "{charger: join('', ['x', key]), frame: value}" } } } // A comment.
             """]);
@@ -77,7 +77,7 @@ public sealed class ReportCommandTests(BrokerFixture fixture) : IClassFixture<Br
     [InlineData(""", "order": "estimated" """, true)]
     public void A_pipeline_supplies_the_order_of_its_topic(string order, bool isEstimated)
     {
-        var pipeline = PipelineFiles.Valid($$"""{ "modules": {}, "topics": { "UP": { "source": "in", "ocpp": "availability" {{order}} } } }""");
+        var pipeline = PipelineFiles.Valid($$"""{ "timeZone": "+08:00", "modules": {}, "topics": { "UP": { "source": "in", "ocpp": "availability" {{order}} } } }""");
         ReportViews.Of(pipeline, null)!.Pipeline(pipeline.TimeZone, null).HasEstimatedOrder("in").ShouldBe(isEstimated);
     }
 

@@ -35,7 +35,7 @@ public sealed class SuggestWriteTests : IDisposable
     [Fact]
     public async Task A_file_that_would_become_invalid_is_not_changed()
     {
-        const string Text = """{ "topics": { "FRAMES": { "scope": "global" } }, "modules": {} }""";
+        const string Text = """{ "timeZone": "+08:00", "topics": { "FRAMES": { "scope": "global" } }, "modules": {} }""";
         await File.WriteAllTextAsync(Pipeline, Text);
         (await Should.ThrowAsync<BadArgumentsException>(SuggestAsync)).Message.ShouldContain("a global topic cannot share its source");
         (await File.ReadAllTextAsync(Pipeline)).ShouldBe(Text);

@@ -72,7 +72,7 @@ public sealed class SuggestedPipelineTests : IDisposable
     public async Task A_file_with_some_of_the_views_gets_only_the_others()
     {
         await File.WriteAllTextAsync(Target, $$"""
-            { "topics": { {{ChargingDay.Views}} }, "modules": { "load_prediction": { "topics": ["{{ShippedNames.Power}}"] } } }
+            { "timeZone": "Z", "topics": { {{ChargingDay.Views}} }, "modules": { "load_prediction": { "topics": ["{{ShippedNames.Power}}"] } } }
             """);
         var output = await SuggestAsync(files.Write("steve.log", LogFiles.Lines(LogFiles.Steve)));
         Written.Topics.Values.Select(topic => topic.Ocpp).OfType<OcppView>().ShouldBe(Enum.GetValues<OcppView>(), ignoreOrder: true);
@@ -134,7 +134,7 @@ public sealed class SuggestedPipelineTests : IDisposable
     [InlineData(null, "", 8, null, "+08:00", "match the record timestamps")]
     [InlineData(null, "Z", 0, "america/denver", "America/Denver", "as --time-zone specifies")]
     [InlineData("""{ "topics": {}, "modules": {} }""", "+01:00", 1, null, "+01:00", "Set \"timeZone\"")]
-    [InlineData("""{ "topics": { "A": {} }, "modules": {} }""", "+01:00", 1, null, "+08:00", "use the default \"+08:00\". The sample suggests \"+01:00\"")]
+    [InlineData("""{ "topics": { "A": {} }, "modules": {} }""", "+01:00", 1, null, "+01:00", "Set \"timeZone\" to \"+01:00\"")]
     [InlineData("""{ "timeZone": "+08:00", "topics": {}, "modules": {} }""", "Z", 0, null, "+08:00", "Kept the \"timeZone\" of the file, \"+08:00\"")]
     [InlineData("""/* { */ { "topics": { "A": { "timeZone": "Z" } }, "timeZone": "+08:00", "modules": {} }""", "Z", 0, "-03:30", "-03:30", "It was \"+08:00\"")]
     public async Task The_time_zone_is_always_reported(string? before, string suffix, int hours, string? option, string zone, string report)

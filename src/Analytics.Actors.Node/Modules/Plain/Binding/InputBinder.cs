@@ -88,8 +88,7 @@ internal sealed class InputBinder : ITypedInput
             return source is { Declared: null, OwnField: { } own } ? ReadOwnField(input, member, own) : ForAbsent(input, member, source);
 
         var fragment = input.Fragments[input.FragmentIndexOf(name)].Fragment!;
-        return member.For(source.Declared is { IsWindow: true } && member.Reader is ListReader list
-            ? list.ReadWindow(fragment, name) : member.Reader.Read(fragment, name));
+        return member.For(member.Reader.Read(fragment, name));
     }
 
     private static object? ForAbsent(ModuleInput input, BoundMember member, Source source)

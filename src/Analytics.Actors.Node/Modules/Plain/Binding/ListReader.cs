@@ -44,31 +44,12 @@ internal sealed class ListReader(Type type, Elements elements, Func<Array, objec
     public override bool Accepts(InputField field) =>
         field.ListDepth > 0 ? elements.Reader.Accepts(field with { ListDepth = field.ListDepth - 1 }) : field.Type == FieldType.Any;
 
-    /// <summary>Reads a window whose only entry comes without a list, even if that entry is missing, empty or a list of missing values.</summary>
-    public object? ReadWindow(InputFragment fragment, string name)
-    {
-        if (CopyOf(fragment, name) is { } array) return fromArray(array);
-        using var document = Parse(fragment.GetJson(name));
-        var value = document.RootElement;
-        return IsSingleEntry(value) ? Collect([value], 1) : Read(value);
-    }
-
     protected override object? Convert(JsonElement value)
     {
         if (Type == typeof(byte[]) && value.ValueKind == JsonValueKind.String && value.TryGetBytesFromBase64(out var bytes)) return bytes;
-        // A window with only one entry has single values instead of lists.
+        // A window of one has single values instead of lists.
         if (isProperty && !MayHaveDepth(value, ListDepth)) return Collect([value], 1);
         return value.ValueKind == JsonValueKind.Array ? Collect(value.EnumerateArray(), value.GetArrayLength()) : throw BindingException.WrongType(value, Type);
-    }
-
-    private bool IsSingleEntry(JsonElement window)
-    {
-        if (window.ValueKind != JsonValueKind.Array) return true;
-        var hasEntries = ListDepth == 1 || window.EnumerateArray().Any(entry => entry.ValueKind == JsonValueKind.Array);
-        if (hasEntries) return false;
-        // Several entries without a list look like one list without values. A type that expects such entries gets them.
-        var hasOnlyNulls = window.GetArrayLength() > 1 && window.EnumerateArray().All(entry => entry.ValueKind == JsonValueKind.Null);
-        return !(hasOnlyNulls && elements.AllowsNull);
     }
 
     private static bool MayHaveDepth(JsonElement value, int depth)

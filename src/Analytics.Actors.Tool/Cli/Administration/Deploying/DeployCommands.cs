@@ -53,10 +53,10 @@ internal sealed class DeployCommands
             Examples:
               analytics modules deploy --comment "New forecast"
               analytics modules deploy --dry-run
-              analytics modules deploy other/pipeline.json --strict --wait 300
+              analytics modules deploy other/pipeline.json --wait 300
 
             The nodes first call the current and the new code on the inputs of up to 1,000 stations. A new failure rejects the deployment.
-            After a suspicious difference or a destructive change, the command asks in a terminal, and only warns elsewhere. Use --strict in scripts.
+            After a suspicious difference or a destructive change, the command asks in a terminal, and rejects the deployment elsewhere, unless you add --yes.
             The nodes need "code": { "deploy": true }, and the caller needs the right "deploy".
             The exit code is 2 if the deployment was rejected. It is 1 if a module was rolled back or fails more often than before, or if a node
             does not run the version yet. It is 0 if no call has ended within --wait.
@@ -175,8 +175,8 @@ internal sealed class DeployCommands
         return await view.WithNodeAsync(parse, async node =>
         {
             var begunAt = context.Time.GetTimestamp();
-            if (await DeploymentWatch.ReadAsync(node, cancellation).ConfigureAwait(false) is not { } state
-                || await review.RehearseAsync(parse, node, state, body, cancellation).ConfigureAwait(false) is not { } plan)
+            if (await DeploymentWatch.ReadAsync(node, cancellation).ConfigureAwait(false) is null
+                || await review.RehearseAsync(parse, node, body, cancellation).ConfigureAwait(false) is not { } plan)
                 return ExitCodeAfterFailure(node);
             var report = plan["rehearsal"] is { } rehearsal ? ApiJson.Read<RehearsalReport>(rehearsal) : null;
             // The plan or the code was refused, or nothing has changed.
@@ -206,7 +206,7 @@ internal sealed class DeployCommands
     {
         using var http = NodeClient.Connect(parse, ApiView.LoadTimeout);
         var body = new JsonObject { ["version"] = version };
-        // A node of release 0.8 lacks this route, and the rollback itself reports any other failure.
+        // The rollback itself reports a failure of this request.
         var path = FormattableString.Invariant($"{Root}/rollback{(version is null ? "" : "?version=")}{version}");
         if (await new NodeClient(http, TextWriter.Null).GetAsync(path, cancellation).ConfigureAwait(false) is { } plan)
             await ConfigCommands.AnnounceLossAsync(view, parse, plan, body, parse.GetValue(yes), cancellation).ConfigureAwait(false);

@@ -4,7 +4,6 @@ using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting.Rehearsals;
 using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
 using Analytics.Actors.Node.Http;
-using Analytics.Actors.Node.Http.Administration;
 using Analytics.Actors.Tool.Terminal;
 using static Analytics.Actors.Tool.Terminal.Tables;
 
@@ -19,7 +18,7 @@ internal sealed class DeploymentReview
     private readonly ApiView view;
     private readonly Option<bool> dryRun = new("--dry-run") { Description = "Only rehearse. The exit code says whether the deployment would be rejected." };
     private readonly Option<bool> skip = new("--no-rehearsal") { Description = "Deploy without a rehearsal. The automatic rollback still applies." };
-    private readonly Option<bool> strict = new("--strict") { Description = "Reject suspicious differences and destructive changes without a question." };
+    private readonly Option<bool> strict = new("--strict") { Description = "Reject suspicious differences and destructive changes, even in a terminal." };
     private readonly Option<bool> accept = new("--accept-failures")
     {
         Description = "Deploy despite the new failures of the rehearsal. The same errors then cause no automatic rollback.",
@@ -41,21 +40,10 @@ internal sealed class DeploymentReview
     }
 
     /// <summary>Returns the plan with its rehearsal, or null after a failure, which has been reported.</summary>
-    public async Task<JsonNode?> RehearseAsync(ParseResult parse, NodeClient client, DeploymentView state, JsonObject body, CancellationToken cancellation)
+    public async Task<JsonNode?> RehearseAsync(ParseResult parse, NodeClient client, JsonObject body, CancellationToken cancellation)
     {
         var error = parse.InvocationConfiguration.Error;
         using var http = NodeClient.Connect(parse, PollTimeout);
-        if (state.Nodes[0].Rehearsals is null)
-        {
-            const string Earlier = "The node at this address runs release 0.8, which has no rehearsals.";
-            if (parse.GetValue(dryRun)) throw new BadArgumentsException($"--dry-run: {Earlier}");
-            if (await client.PostAsync(ConfigCommands.PlanOnly, body, cancellation).ConfigureAwait(false) is not { } changes) return null;
-            // That release checks the new pipeline with the old code.
-            (changes["refusals"], changes["warnings"]) = (new JsonArray(), new JsonArray());
-            if (!parse.GetValue(skip)) changes["rehearsal"] = ApiJson.ToObject(new RehearsalReport { NotCompared = [Earlier] });
-            return changes;
-        }
-
         var path = parse.GetValue(skip) ? ConfigCommands.PlanOnly : "/api/v1/modules/rehearse";
         var response = client.PostAsync(path, body, cancellation);
         var progress = new ProgressLine(error, context.IsRedrawn, context.Time);
@@ -66,7 +54,7 @@ internal sealed class DeploymentReview
             var current = await DeploymentWatch.ReadAsync(new NodeClient(http, TextWriter.Null), cancellation).ConfigureAwait(false);
             foreach (var node in current?.Nodes ?? [])
             {
-                if (node.Rehearsals?.FirstOrDefault(one => one.Archive == $"{body["archive"]}") is { } found) nodes[node.Node] = found;
+                if (node.Rehearsals.FirstOrDefault(one => one.Archive == $"{body["archive"]}") is { } found) nodes[node.Node] = found;
             }
 
             progress.Report(() => nodes.Count == 0 ? "Rehearsing: loading the code."
@@ -91,10 +79,15 @@ internal sealed class DeploymentReview
         var isDestructive = (plan["changes"]?.AsArray() ?? []).Any(change => IsTrue(change!["destructive"]));
         var concern = string.Join(
             " and ", new[] { report.IsSuspicious ? "suspicious differences" : null, isDestructive ? "destructive changes" : null }.OfType<string>());
-        if (concern.Length > 0 && parse.GetValue(strict)) return ($"Not deployed, because --strict rejects {concern}.{advice}", CommandRoot.BadArguments);
+        var canAsk = context.IsInteractive && !parse.GetValue(dryRun);
+        if (concern.Length > 0 && (parse.GetValue(strict) || !(isConfirmed || canAsk)))
+        {
+            var howToAccept = parse.GetValue(strict) ? "" : " To deploy anyway, add --yes.";
+            return ($"Not deployed, because of {concern}.{howToAccept}{advice}", CommandRoot.BadArguments);
+        }
+
         if (parse.GetValue(dryRun)) return ($"Nothing was changed (--dry-run).{advice}", CommandRoot.Done);
-        if (concern.Length > 0)
-            await view.AskOrWarnAsync(parse, isConfirmed, $"The deployment has {concern}, which --strict would reject.", cancellation).ConfigureAwait(false);
+        if (concern.Length > 0) await view.ConfirmAsync(parse, isConfirmed, $"The deployment has {concern}.", cancellation).ConfigureAwait(false);
         return null;
     }
 }

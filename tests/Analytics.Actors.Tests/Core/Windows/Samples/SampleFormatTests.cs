@@ -11,7 +11,16 @@ public class SampleFormatTests
 
     private const string Series = """{ "from": "kwh", "kind": "counter" }, { "from": "kw", "kind": "gauge" }""";
 
-    // The first row, the second journal level and the snapshot.
+    // The snapshot that is written now. It adds the newest rise of a counter, and how regularly each series is reported.
+    private const string PinnedSnapshot = "0A1354727565206B776820436F756E7465722031200A1054727565206B77204761756765203120122054727565206B776820436F756E74"
+        + "65722031202053756D202033363030303030122454727565206B77204761756765203120204D65616E2020333630303030302046616C73"
+        + "651880B7BAE6A4332286020A0141121108E8AFCB900DAE040408EFAECB900D02021A87010880A0A7E1A43312200000000000004E400000"
+        + "000000004E400000000000804C40000000000000F8FF18E0B8AFE6A43321000000000050714028E0C7B9E1A43331000000000000F8FF39"
+        + "0000000000004E4041000000000000F8FF5203010000890100000000006071409001C08DB3E6A4339801C08DB3E6A433A001C08DB3E6A4"
+        + "33A801E0D4031A5D0880A0A7E1A43312200000000000000000000000000000F03F0000000000000040000000000000F8FF18C08DB3E6A4"
+        + "3321000000000000004031000000000000F8FF41000000000000F8FF48C0B3D401A001C08DB3E6A433A801E0D40328C08DB3E6A433";
+
+    // The first row, the second journal level and the snapshot, as release 0.10 stored them.
     private static readonly (int Number, string Bytes)[] PinnedRows =
     [
         (0, "323108A08180E7A43310A08180E7A43318BF948B0120BFC2B10B2A030100003210024108F010D40406024108E811D60406483C"),
@@ -83,7 +92,7 @@ public class SampleFormatTests
             if (minute >= 180) written.Checkpoint();
         }
 
-        written.Rows.Select(row => (row.Key, Convert.ToHexString(row.Value))).ShouldBe(PinnedRows);
+        written.Rows.Select(row => (row.Key, Convert.ToHexString(row.Value))).ShouldBe([.. PinnedRows[..2], (4, PinnedSnapshot)]);
         var loaded = new StoredSampleWindow(pipeline);
         foreach (var (number, bytes) in PinnedRows) loaded.Rows[number] = Convert.FromHexString(bytes);
         loaded.Load();

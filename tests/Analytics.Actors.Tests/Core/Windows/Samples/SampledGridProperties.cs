@@ -63,6 +63,8 @@ public class SampledGridProperties
             if (random.Next(40) == 0) stored.Load();
         }
 
+        // The last periods wait until their keys are overdue.
+        while (stored.Window.ClosedPeriodEndMs < bounds[^1]) stored.Window.Fire(stored.Window.DueMs);
         var current = items.Where(item => item.Id is null)
             .Concat(items.Where(item => item.Id is not null).GroupBy(item => item.Id, (_, versions) => versions.MaxBy(item => item.TimeMs + item.Version)!))
             .OrderBy(item => item.TimeMs).ToLookup(item => item.Gun);

@@ -82,7 +82,9 @@ internal sealed class LookupRig(string? pipeline = null, CoreNodeOptions? option
     public double[] Hours(string site, string device, string series = "kwh")
     {
         Assign(0, "clock-" + site, site, "clock-" + site);
-        Reading(361, "clock-" + site, 0);
+        // Every other device is overdue by then. A period that has waited closes alone, and the timer closes the others.
+        Reading(375, "clock-" + site, 0);
+        Node.Advance(10_000);
         var input = Node.Calls.Last(call => call.Module == "meter" && call.Station == site).Input;
         var column = input["device"]!.AsArray().Select(key => (string)key!).ToList().IndexOf(device);
         return [.. input[series]!.AsArray().Select(row => column < 0 ? 0 : (double?)row![column] ?? 0)];

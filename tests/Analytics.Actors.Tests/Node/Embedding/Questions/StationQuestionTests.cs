@@ -132,6 +132,7 @@ public sealed class StationQuestionTests
     {
         const string Pipeline = """
             {
+              "timeZone": "+08:00",
               "topics": {
                 "METERS": { "envelope": "list" },
                 "TARIFF": { "scope": "global", "triggers": false, "mode": "merge", "shape": { "kind": "tariff", "from": "start" }, "fields": ["price"] },

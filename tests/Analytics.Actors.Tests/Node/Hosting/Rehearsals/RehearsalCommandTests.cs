@@ -27,7 +27,7 @@ public sealed class RehearsalCommandTests
         })
         {
             project.WriteForecast(line);
-            (await project.DeployAsync(2, "--strict")).ShouldMatch($"Rehearsed on 10 of 10 stations(?s:.*){expected}");
+            (await project.DeployAsync(2)).ShouldMatch($"Rehearsed on 10 of 10 stations(?s:.*){expected}");
         }
 
         (await project.Cluster.RunAsync("recompute", "--module", "plan", "--since", "1h", "--deployed", "--out", "-")).Error.ShouldContain("from their own files");
@@ -50,14 +50,14 @@ public sealed class RehearsalCommandTests
     public async Task Only_a_new_lossy_conversion_needs_consent_and_hidden_files_are_named()
     {
         await using var project = new ForecastProject();
-        project.WriteForecast("state['range'] = (1, 2)");
+        project.WriteForecast("result['ratio'] = float('inf')");
         await project.StartAsync();
-        project.WriteForecast("state['range'] = (1, 2); state[3] = 1");
-        (await project.DeployAsync(2, "--strict")).Split("Warning: Lossy conversion in module forecast: the state has the key 3").Length.ShouldBe(2);
-        project.WriteForecast("state['range'] = (1, 3)");
+        project.WriteForecast("result['ratio'] = result['share'] = float('inf')");
+        (await project.DeployAsync(2)).Split("Warning: Lossy conversion in module forecast: result['share']").Length.ShouldBe(2);
+        project.WriteForecast("result['ratio'] = float('-inf')");
         foreach (var name in (string[])[".env", ".gitignore"]) project.Write($"modules/{name}", "");
         var run = await CommandRun.AtAsync(project.Node, "modules", "deploy", project.Cluster.PathOf("pipeline.json"), "--strict", "--dry-run");
-        run.Output.ShouldContain("Warning (also in the current version): Lossy conversion in module forecast: state['range'] has the type tuple");
+        run.Output.ShouldContain("Warning (also in the current version): Lossy conversion in module forecast: result['ratio']");
         run.Error.ShouldContain("Hidden files are not deployed: .env. ");
         run.Code.ShouldBe(0);
     }
@@ -81,7 +81,7 @@ public sealed class RehearsalCommandTests
         await project.StartAsync();
         project.Write("pipeline.json", Pipeline.Replace("\"dependsOn\"", "\"vectorized\": true, \"dependsOn\""));
         project.Write("modules/plan.py", "def f(inputs): return {station: {'limit': data['kw'] / 2} for station, data in list(inputs.items())[:1]}");
-        (await project.DeployAsync(2, "--strict")).ShouldMatch(@"SUSPICIOUS: \d stations without their result");
+        (await project.DeployAsync(2)).ShouldMatch(@"SUSPICIOUS: \d stations without their result");
     }
 
     [Fact]

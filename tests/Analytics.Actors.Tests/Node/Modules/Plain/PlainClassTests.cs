@@ -22,23 +22,22 @@ public sealed class PlainClassTests
     {
         var run = await OfAsync(
             "'fields': [{ 'from': 'kw', 'type': 'number' }]", "", ["'kw': 1", "'kw': []", "'kw': 0", "'kw': -1", "'kw': 2"], PlainModule.From("m", new Counter()));
-        run.ResultsOf("m").Select(result => result.GetProperty("count").GetInt32()).ShouldBe([1, 3]);
+        Should.Throw<InvalidOperationException>(() => run.ResultsOf("m")).Message.ShouldContain("cannot count S1");
         var failure = run.FailuresOf("m").ShouldHaveSingleItem();
+        run.ResultsOf("m").Select(result => result.GetProperty("count").GetInt32()).ShouldBe([1, 3]);
         failure.Reason.ShouldMatch(@"^InvalidOperationException: cannot count S1 \(PlainClassTests.cs:\d+\) ---> IOException: negative$");
         run.DeadLetters.ShouldHaveSingleItem().GetProperty("reason").GetString().ShouldBe("wrong-type");
         Should.Throw<InvalidOperationException>(run.EnsureSuccess).InnerException.ShouldBeSameAs(failure.Exception.ShouldNotBeNull());
     }
 
     [Fact]
-    public async Task The_test_kit_rejects_a_misspelled_or_forgotten_module_on_request()
+    public async Task The_test_kit_rejects_a_misspelled_or_forgotten_module()
     {
-        var run = await OfAsync("", "", ["'kw': 1"], PlainModule.From("typo", new Counter()));
-        run.ResultsOf("typo").ShouldBeEmpty();
-        Should.Throw<InvalidOperationException>(run.EnsureSuccess).Message.ShouldContain("\"typo\"");
-        run = await OfAsync("", "", ["'kw': 1"], PlainModule.From("m", new Counter()));
-        Should.Throw<ArgumentException>(() => run.EnsureSuccess().ResultsOf("typo"));
+        (await Should.ThrowAsync<ArgumentException>(OfAsync("", "", ["'kw': 1"], PlainModule.From("typo", new Counter())))).Message.ShouldContain("\"typo\"");
+        var run = await OfAsync("", "", ["'kw': 1"], PlainModule.From("m", new Counter()));
+        Should.Throw<ArgumentException>(() => run.ResultsOf("typo"));
         run = await OfAsync("", "", ["'kw': 1"]);
-        Should.Throw<ArgumentException>(() => run.EnsureSuccess().ResultsOf("m")).Message.ShouldContain("has no code");
+        Should.Throw<ArgumentException>(() => run.ResultsOf("m")).Message.ShouldContain("has no code");
     }
 
     [Fact]
@@ -79,7 +78,7 @@ public sealed class PlainClassTests
     }
 
     [Fact]
-    public async Task A_result_warns_once_of_each_loss_and_writes_NaN_as_null()
+    public async Task A_result_fails_if_it_would_lose_data_and_warns_once_of_other_changes()
     {
         (await ResultOfAsync(new { PeakKw = double.NaN, Some = new float?[] { float.NaN }, ById = new Dictionary<double, int> { [0.5] = 1 } }))
             .ShouldBe(Quoted("{'peakKw':null,'some':[null],'byId':{'0.5':1}}"));
@@ -87,10 +86,12 @@ public sealed class PlainClassTests
         warnings.ShouldBeEmpty();
         (await ResultOfAsync(new { Ratio = double.PositiveInfinity })).ShouldBe(Quoted("{'ratio':null}"));
         await ResultOfAsync(new { Range = (Low: 1, High: 2) });
-        await ResultOfAsync(new { Parts = new Totals[] { new(), new MoreTotals() } });
-        await ResultOfAsync(new { Groups = Enumerable.Range(1, 2).GroupBy(gun => gun) });
-        await ResultOfAsync(new { Series = new NamedSeries() });
-        warnings.Select(text => text.Split(' ')[5]).ShouldBe(["result.ratio", "result.range", "result.parts", "result.groups", "result.series"]);
+        warnings.Select(text => text.Split(' ')[5]).ShouldBe(["result.ratio", "result.range"]);
+        (await RefusalOfAsync(new { Parts = new Totals[] { new(), new MoreTotals() } })).ShouldStartWith("result.parts ");
+        (await RefusalOfAsync(new { Groups = Enumerable.Range(1, 2).GroupBy(gun => gun) })).ShouldStartWith("result.groups ");
+        (await RefusalOfAsync(new { Series = new NamedSeries() })).ShouldStartWith("result.series ");
+
+        async Task<string> RefusalOfAsync(object value) => (await Should.ThrowAsync<InvalidOperationException>(() => ResultOfAsync(value))).Message;
 
         async Task<string> ResultOfAsync(object value)
         {

@@ -330,14 +330,14 @@ public sealed class LogInputTests : IDisposable
     public async Task The_summary_names_the_line_of_a_dead_letter(string frame)
     {
         var log = files.Write("l", ["Started", .. LogFiles.Lines(LogFiles.Python).Take(4), $"CP1: receive message {frame}"]);
-        var pipeline = files.Write("p.json", [$$"""{ "topics": { {{ChargingDay.Views}} }, "modules": { "m": { "topics": ["{{ShippedNames.Power}}"] } } }"""]);
+        var pipeline = files.Write("p.json", [$$"""{ "timeZone": "+08:00", "topics": { {{ChargingDay.Views}} }, "modules": { "m": { "topics": ["{{ShippedNames.Power}}"] } } }"""]);
         (await CommandRun.RunAsync("trace", "--records", log, "--pipeline", pipeline)).Error.ShouldContain($"first at {log}:6: ");
     }
 
     [Fact]
     public void A_log_needs_a_topic_with_views()
     {
-        var pipeline = PipelineFiles.Valid("""{ "topics": { "METERS": {} }, "modules": {} }""");
+        var pipeline = PipelineFiles.Valid("""{ "timeZone": "+08:00", "topics": { "METERS": {} }, "modules": {} }""");
         Should.Throw<BadArgumentsException>(() => RecordInput.Open(pipeline, [files.Write("l", LogFiles.Lines(LogFiles.Steve))], new FileSettings()))
             .Message.ShouldContain("the pipeline has no OCPP view");
     }
