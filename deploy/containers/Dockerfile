@@ -1,6 +1,6 @@
 # syntax=docker/dockerfile:1
 # The image of one node (see docs/deployment.md#docker-compose). Build it from the repository root:
-# docker build -f deploy/containers/Dockerfile -t analytics-actors .
+# docker build --build-arg TIME_ZONE=Europe/Berlin -f deploy/containers/Dockerfile -t analytics-actors .
 FROM --platform=$BUILDPLATFORM mcr.microsoft.com/dotnet/sdk:11.0 AS build
 ARG TARGETARCH
 WORKDIR /source
@@ -24,6 +24,11 @@ RUN apt-get update \
 COPY --from=build /program /opt/analytics
 COPY cluster-config/production.json cluster-config/pipeline.json cluster-config/pipeline.ocpp.json \
      cluster-config/node.schema.json cluster-config/pipeline.schema.json /etc/analytics/
+# A node takes a pipeline that is dated to 1970 for a shipped one, and does not apply it over the stored pipeline.
+ARG TIME_ZONE
+RUN sed -i "s|^  \"timeZone\": .*|  \"timeZone\": \"${TIME_ZONE:?Pass the time zone of your stations: --build-arg TIME_ZONE=Europe/Berlin}\",|" \
+    /etc/analytics/pipeline.json /etc/analytics/pipeline.ocpp.json \
+    && touch -d @0 /etc/analytics/pipeline.json /etc/analytics/pipeline.ocpp.json
 ENV PATH=/opt/analytics:$PATH \
     PYTHONDONTWRITEBYTECODE=1
 USER 10001:10001

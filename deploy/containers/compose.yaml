@@ -18,6 +18,7 @@ services:
     build:
       context: ../..
       dockerfile: deploy/containers/Dockerfile
+      args: { TIME_ZONE: "${TIME_ZONE:?Set TIME_ZONE to the time zone of your stations, such as Europe/Berlin}" }
     user: "0:0"
     entrypoint: [/bin/sh, /secrets.sh]
     command: []
@@ -95,7 +96,7 @@ services:
     <<: *analytics
     depends_on:
       kafka: { condition: service_healthy }
-    command: [simulate, --bootstrap, "kafka:9092", --stations, "200", --rate, "100"]
+    command: [simulate, --pipeline, /etc/analytics/pipeline.json, --bootstrap, "kafka:9092", --stations, "200", --rate, "100"]
     healthcheck: { disable: true }
 
   nginx:

@@ -23,9 +23,10 @@ Usage: deploy.sh [--enable-remote] [--no-start] [--remote-host HOST]... [--build
   --build          Output directory of build.sh to install [default: build first]
   --wait           Seconds to wait for the node to become healthy [default: $patience]
 
-For the first installation: KAFKA_BOOTSTRAP_SERVERS=kafka-1:9092,... deploy.sh
+For the first installation: TIME_ZONE=Europe/Berlin KAFKA_BOOTSTRAP_SERVERS=kafka-1:9092,... deploy.sh
+TIME_ZONE is the zone of your stations, and is written into the pipeline.
 For a cluster, also set DATABASE_URL=postgres://... Without it, the node stores its state in a local SQLite file.
-Both variables are saved in $configuration/node.env.
+The other two variables are saved in $configuration/node.env.
 END
 }
 while [ $# -gt 0 ]; do
@@ -62,8 +63,8 @@ if [ ${#remote[@]} -gt 0 ]; then
     tar -C "$built" -cz . | ssh "$host" 'rm -rf .analytics-build && mkdir -p .analytics-build && tar -xz -C .analytics-build' ||
       fail "Cannot copy the build to $host. The remaining hosts were not changed."
     # Pass the settings on standard input, so that secrets do not appear in the process list.
-    order=$(printf 'export KAFKA_BOOTSTRAP_SERVERS=%q DATABASE_URL=%q\nexec .analytics-build/deploy/scripts/deploy.sh --build .analytics-build%s' \
-      "${KAFKA_BOOTSTRAP_SERVERS-}" "${DATABASE_URL-}" "$(printf ' %q' "${arguments[@]}")")
+    order=$(printf 'export TIME_ZONE=%q KAFKA_BOOTSTRAP_SERVERS=%q DATABASE_URL=%q\nexec .analytics-build/deploy/scripts/deploy.sh --build .analytics-build%s' \
+      "${TIME_ZONE-}" "${KAFKA_BOOTSTRAP_SERVERS-}" "${DATABASE_URL-}" "$(printf ' %q' "${arguments[@]}")")
     # shellcheck disable=SC2016
     ssh "$host" 'if [ "$(id -u)" -eq 0 ]; then exec bash -s; else exec sudo -n bash -s; fi' <<<"$order" ||
       fail "Deployment to $host failed. The remaining hosts were not changed."
@@ -78,14 +79,16 @@ require_command curl curl
 if ! $starts && [[ $(systemctl show --property=ActiveState --value "$unit") == activ* ]]; then
   fail "The service is running, so --no-start would stop it. Run deploy.sh without --no-start, or stop the service first."
 fi
+if [ ! -f "$configuration/pipeline.json" ] && [[ ! ${TIME_ZONE-} =~ ^[A-Za-z0-9_/:+-]+$ ]]; then
+  fail "The first installation needs the time zone of your stations. Set TIME_ZONE to a name such as Europe/Berlin, or to an offset such as +01:00."
+fi
 "$here/setup-user.sh"
 
 # Create the configuration at the first installation. An upgrade does not overwrite it.
 [ -f "$configuration/production.json" ] || install -m 0644 "$built/deploy/production.json" "$configuration/production.json"
 for pipeline in pipeline.json pipeline.ocpp.json; do
-  [ ! -f "$configuration/$pipeline" ] || continue
-  install -m 0644 "$built/deploy/$pipeline" "$configuration/$pipeline"
-  say "Created $configuration/$pipeline with $(grep -m 1 -o '"timeZone": "[^"]*"' "$configuration/$pipeline"). Set it to the zone of your stations."
+  if [ -f "$configuration/$pipeline" ] || [ -z "${TIME_ZONE-}" ]; then continue; fi
+  sed "s|^  \"timeZone\": .*|  \"timeZone\": \"$TIME_ZONE\",|" "$built/deploy/$pipeline" | install -m 0644 /dev/stdin "$configuration/$pipeline"
 done
 [ -f "$configuration/node.env" ] || install -m 0600 /dev/null "$configuration/node.env"
 keep() { # keep NAME VALUE: adds the variable to node.env unless it is already set there

@@ -9,7 +9,7 @@ resources: [namespace.yaml, ../base]
 
 # Add the image's name in your registry, for example newName: registry.example.org/analytics-actors
 images:
-  - { name: analytics-actors, newTag: 0.10.0 }
+  - { name: analytics-actors, newTag: 0.11.0 }
 
 # Node options, as environment variables.
 configMapGenerator:
