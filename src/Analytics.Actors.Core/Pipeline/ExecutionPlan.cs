@@ -119,6 +119,9 @@ internal sealed class ExecutionPlans
     /// <summary>Returns true if the results of a dependency come from a topic that the module reads too.</summary>
     public bool IsCoupled(ModuleConfiguration module, string dependency) => Array.Exists(coupledTo[module.Name], coupled => coupled.Name == dependency);
 
+    /// <summary>Returns the dependencies that share a topic with the module or with another of its dependencies.</summary>
+    public ReadOnlySpan<ModuleConfiguration> CoupledTo(ModuleConfiguration module) => coupledTo[module.Name];
+
     /// <summary>Returns the modules that read an output topic whose results are applied locally in the producing station.</summary>
     public ReadOnlySpan<ModuleConfiguration> ReadersOf(string output) => readers.GetValueOrDefault(output);
 
@@ -136,7 +139,8 @@ internal sealed class ExecutionPlans
                 .Select(topic => pipeline.Modules[pipeline.Topics[topic].OutputOf!]).ToList();
             var inherited = awaited.Where(dependency => pipeline.Triggers(dependency.OutputTopic, module)).SelectMany(dependency => causes[dependency.Name]);
             causes[module.Name] = [.. module.Topics.Where(topic => pipeline.Triggers(topic, module)), .. inherited];
-            coupled[module.Name] = [.. awaited.Where(dependency => causes[dependency.Name].Overlaps(module.Topics))];
+            coupled[module.Name] = [.. awaited.Where(dependency => causes[dependency.Name].Overlaps(module.Topics)
+                || awaited.Exists(other => other.Name != dependency.Name && causes[other.Name].Overlaps(causes[dependency.Name])))];
         }
 
         return coupled;

@@ -56,6 +56,9 @@ internal sealed class WindowContext(
     public bool NeedsEveryItem => Topic is { Mode: UpdateMode.Append, Shape: ShapeKind.Fields or ShapeKind.Flat, Scope: TopicScope.Station, View: null }
         && Topic is { OutputOf: null, IsSpanContent: false } && Spans.Length == 0 && !ExecutionPlan.IsEmpty;
 
+    /// <inheritdoc cref="PipelineConfiguration.PrecedesUpgrade"/>
+    public bool PrecedesUpgrade { get; init; }
+
     /// <summary>The writer that serializes window state.</summary>
     public StateWriter Writer { get; } = writer;
 
@@ -173,6 +176,9 @@ internal sealed class WindowContexts(
     private readonly Dictionary<TopicConfiguration, WindowContext> contexts = new(ReferenceEqualityComparer.Instance);
     private readonly ItemPool pool = new();
 
+    /// <inheritdoc cref="PipelineConfiguration.PrecedesUpgrade"/>
+    public bool PrecedesUpgrade { get; init; }
+
     /// <summary>Serializes the shard's rows, one at a time.</summary>
     public StateWriter Writer { get; } = new();
 
@@ -185,6 +191,7 @@ internal sealed class WindowContexts(
         contexts.Add(topic, context = new WindowContext(topic, topic.TimeZone ?? timeZone, topic.AheadMaxMs ?? aheadMaxMs, pool, Writer, clocks?.Of(topic))
         {
             Cursor = Cursor,
+            PrecedesUpgrade = PrecedesUpgrade,
             ExecutionPlan = planOf?.Invoke(topic) ?? ExecutionPlan.None,
             Spans = spans?.Values.Where(span => PipelineRules.ParseSpanName(span.Name).Topic == topic.Name).ToArray() ?? [],
         });

@@ -516,7 +516,8 @@ internal sealed class BatchRegister(
     // A batch that needs further records must not pause reading. The limits on pending calls bound such batches, and the local ones.
     private int WeightOf(Batch batch)
     {
-        var needsRecords = batch.IsWindow || batch.Wait?.Reason?.Status.Delay == OutcomeDelay.Input;
+        // The batch that it waits for may need records too.
+        var needsRecords = batch.IsWindow || batch.Predecessors > 0 || batch.Wait?.Reason?.Status.Delay == OutcomeDelay.Input;
         if (!batch.IsOpen || needsRecords || batch.Opening.IsHome) return 0;
         var bytes = BatchBytes + ((long)MemberBytes * batch.StationCount) + batch.ResultBytes;
         return (int)Math.Min(bytes, settings.OpenBatchBytesMax / OpenBatchesMin);

@@ -31,6 +31,9 @@ internal sealed class ShardDeadLetters(ShardId shard, ShardSettings settings)
     /// <summary>The number of the last dead letter; 0 if there has been none.</summary>
     public long LastNumber { get; private set; }
 
+    /// <summary>The number of dead letters that are too far behind the last one to be kept.</summary>
+    public long Dropped => Math.Max(0, LastNumber - settings.DeadLettersMax);
+
     /// <summary>When the last dead letter was written, in ms.</summary>
     public long LastTimeMs { get; private set; }
 

@@ -97,7 +97,10 @@ internal sealed class Shard
 
         var pipeline = settings.Pipeline;
         var windowContexts = new WindowContexts(
-            pipeline.TimeZone, settings.TimestampAheadMaxMs, topic => pipeline.Plans.Of(topic.Name), pipeline.Spans, Outputs.Clocks);
+            pipeline.TimeZone, settings.TimestampAheadMaxMs, topic => pipeline.Plans.Of(topic.Name), pipeline.Spans, Outputs.Clocks)
+        {
+            PrecedesUpgrade = settings.Pipeline.PrecedesUpgrade,
+        };
         cursor = windowContexts.Cursor;
         globals = new GlobalWindows(windowContexts);
         var stationContext = new StationContext(settings, Outputs, outcomes, Calls, windowContexts, globals, idleClocks);

@@ -191,6 +191,8 @@ internal static class StationRows
         station.IsPaused = state.Paused;
         foreach (var module in state.FailedModules) station.Calls.Of(module).HasFailed = true;
         foreach (var module in state.ModulesWithoutResult) station.Calls.Of(module).LacksResult = true;
+        foreach (var failure in state.FailedOutputs)
+            if (station.Context.Pipeline.Topics.GetValueOrDefault(failure.Topic)?.OutputOf is { } module) station.Calls.Of(module).Failure = failure;
         if (state.StatesExpireMs > 0 && station.States is { } states) states.ExpiresMs = state.StatesExpireMs;
         station.Entry.SavedWakeMs = state.WakeMs > 0 ? state.WakeMs : null;
         // The stored order is that of the queues. A call that has waited for a missing topic can follow a newer one.

@@ -32,6 +32,8 @@ internal static class StationStateWriter
         foreach (var queue in station.Calls.Queues.All)
             for (var position = 0; position < queue.Count; position++) SaveRow(station, queue[position], position, callRows, state);
         for (var index = station.Calls.Queues.Count - 1; index >= 0; index--)
+            if (station.Calls.Queues.At(index).Failure is { } failure) state.Message(StationState.FailedOutputsFieldNumber, failure);
+        for (var index = station.Calls.Queues.Count - 1; index >= 0; index--)
             if (station.Calls.Queues.At(index) is { LacksResult: true } lacking) state.Text(StationState.ModulesWithoutResultFieldNumber, lacking.Name);
         for (var index = station.Calls.Queues.Count - 1; index >= 0; index--)
             if (station.Calls.Queues.At(index) is { HasFailed: true } failed) state.Text(StationState.FailedModulesFieldNumber, failed.Name);

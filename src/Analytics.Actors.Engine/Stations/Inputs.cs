@@ -149,7 +149,7 @@ internal static class Inputs
         return false;
     }
 
-    private static CapturedTopic? Find(ReadOnlySpan<CapturedTopic> pinned, string topic)
+    public static CapturedTopic? Find(ReadOnlySpan<CapturedTopic> pinned, string topic)
     {
         for (var index = 0; index < pinned.Length; index++)
             if (pinned[index].Topic == topic) return pinned[index];

@@ -43,6 +43,9 @@ internal sealed class ModuleQueue(string module) : INamed
     /// </summary>
     public bool LacksResult { get; set; }
 
+    /// <summary>Set with <see cref="LacksResult"/> if that trigger has failed or was skipped because of a failure.</summary>
+    public Core.Protocol.FailedDependency? Failure { get; set; }
+
     /// <summary>The latest windows in which a result has superseded all failed calls. Further results need not repeat that.</summary>
     public Queue<string>? SupersededWindows { get; set; }
 
@@ -99,11 +102,25 @@ internal sealed class ModuleQueue(string module) : INamed
 
     public void Add(Trigger trigger) => ready.Add(trigger);
 
+    /// <summary>Moves a trigger that has waited for topics ahead of the newer triggers that have not started.</summary>
+    public void EndWait(int index)
+    {
+        var trigger = waiting![index];
+        waiting.RemoveAt(index);
+        SmallList<Trigger> newer = default;
+        while (ready.Count > 0 && ready[^1] is { Attempts: 0 } last && last.Id > trigger.Id)
+        {
+            newer.Add(last);
+            ready.RemoveAt(ready.Count - 1);
+        }
+
+        ready.Add(trigger);
+        for (var place = newer.Count - 1; place >= 0; place--) ready.Add(newer[place]);
+    }
+
     public void AddWaiting(Trigger trigger) => (waiting ??= []).Add(trigger);
 
     public Trigger Waiting(int index) => waiting![index];
-
-    public void RemoveWaiting(int index) => waiting!.RemoveAt(index);
 
     /// <summary>Returns a trigger to the front of the queue, because outcomes are reported in trigger order.</summary>
     public void PutBack(Trigger trigger) => ready.Prepend(trigger);

@@ -403,7 +403,8 @@ internal struct StationCalls
         IReadOnlyList<string> missing = skipsIncomplete || awaited.Count == 0
             ? Inputs.Missing(station, module, pinned, nowMs, awaited.Count > 0) : [];
         var staysIncomplete = missing.Count > 0 && (skipsIncomplete || Inputs.LacksResult(module, pinned, missing));
-        if (staysIncomplete) return Skip(station, module, pending, NotReady(missing), nowMs);
+        // After a failure, the trigger becomes a dead letter, so that it can be replayed.
+        if (staysIncomplete && !HasFailedDependency(step)) return Skip(station, module, pending, NotReady(missing), nowMs);
 
         station.CoreIsDirty = true;
         var queue = Of(module.Name);
@@ -441,7 +442,9 @@ internal struct StationCalls
             before.Dependents.Add(trigger);
         }
 
-        if (trigger.IsAwaiting)
+        foreach (var dependency in step.Coupled)
+            if (Of(dependency.Name) is { Count: 0 } ended) FailedCalls.SetDependency(trigger, dependency.OutputTopic, ended.Failure);
+        if (trigger.IsAwaiting || trigger.FailedDependencies is [_, ..])
         {
             trigger.Pinned = Inputs.PinAll(station, module, pinned, awaited, nowMs);
             queue.Add(trigger);
@@ -461,6 +464,13 @@ internal struct StationCalls
         return trigger;
     }
 
+    private bool HasFailedDependency(PlanStep step)
+    {
+        foreach (var dependency in step.Coupled)
+            if (Of(dependency.Name) is { Count: 0, Failure: not null }) return true;
+        return false;
+    }
+
     private Trigger? Skip(
         Station station, ModuleConfiguration module, ReadOnlySpan<(string Module, PendingBatch Batch)> pending, string reason, long nowMs)
     {
@@ -470,12 +480,13 @@ internal struct StationCalls
         return null;
     }
 
-    private void TrackResult(Station station, ModuleConfiguration module, bool hasResult)
+    private void TrackResult(Station station, ModuleConfiguration module, bool hasResult, Core.Protocol.FailedDependency? failure = null)
     {
         if (!station.Context.Pipeline.Plans.Coupled.Contains(module.Name)) return;
         var queue = Of(module.Name);
-        station.CoreIsDirty |= queue.LacksResult == hasResult;
+        station.CoreIsDirty |= queue.LacksResult == hasResult || queue.Failure != failure;
         queue.LacksResult = !hasResult;
+        queue.Failure = failure;
     }
 
     private static string NotReady(IReadOnlyList<string> missing) => "not ready: no data from " + string.Join(", ", missing);
@@ -494,11 +505,17 @@ internal struct StationCalls
         station.Context.Calls.Ready(module);
     }
 
-    private static void CompleteWaiting(Station station, ModuleConfiguration module, ModuleQueue queue, long nowMs)
+    private void CompleteWaiting(Station station, ModuleConfiguration module, ModuleQueue queue, long nowMs)
     {
         for (var index = 0; index < queue.WaitingCount; index++)
         {
             var trigger = queue.Waiting(index);
+            if (AwaitMissingOutputs(station, module, trigger, nowMs))
+            {
+                queue.EndWait(index--);
+                continue;
+            }
+
             var clock = station.Context.ClockOf(module);
             var isDue = trigger.IncompleteDueMs <= clock.TimersAt(nowMs);
             if (!isDue && Inputs.Missing(station, module, trigger.Pinned, nowMs).Count > 0)
@@ -508,10 +525,34 @@ internal struct StationCalls
             }
 
             if (isDue) station.Context.Outputs.Raise(new TimerFired(station.Context.Outputs.Shard, "incomplete", station.Id));
-            queue.RemoveWaiting(index--);
+            queue.EndWait(index--);
             Capture(station, module, trigger, nowMs);
-            queue.Add(trigger);
         }
+    }
+
+    // A missing topic that arrives may cause a call of a dependency. The trigger keeps that data and waits for that call, so that both belong together.
+    private bool AwaitMissingOutputs(Station station, ModuleConfiguration module, Trigger trigger, long nowMs)
+    {
+        SmallList<Trigger> awaited = default;
+        foreach (var dependency in station.Context.Pipeline.Plans.CoupledTo(module))
+        {
+            var isPinned = Inputs.Find(trigger.Pinned, dependency.OutputTopic) is not null;
+            if (!isPinned && Of(dependency.Name).Last is { } last && !IsGivenUp(station, last, nowMs)) awaited.Add(last);
+        }
+
+        if (awaited.Count == 0) return false;
+        foreach (var before in awaited)
+        {
+            trigger.Awaits.Add(-before.Id);
+            before.Dependents.Add(trigger);
+        }
+
+        trigger.Pinned = Inputs.PinAll(station, module, trigger.Pinned, awaited, nowMs);
+        trigger.IncompleteDueMs = null;
+        trigger.IsInputSaved = false;
+        station.CoreIsDirty = true;
+        station.Context.Calls.Measure(trigger);
+        return true;
     }
 
     private static void CancelQueue(Station station, ModuleQueue queue, string reason, long nowMs)
@@ -544,7 +585,7 @@ internal struct StationCalls
         }
 
         var isNew = outcome.Kind == CallOutcomeKind.Result && station.StoreResult(output, outcome.Json, nowMs);
-        TrackResult(station, module, isNew);
+        TrackResult(station, module, isNew, failure);
         NotifyDependents(station, output, trigger, isNew, alone, nowMs, failure);
         if (isNew && !trigger.IsPlanned) Begin(station, station.Context.Pipeline.Plans.Of(output.Name), [], [], trigger.RecordMs, nowMs);
     }
@@ -566,7 +607,7 @@ internal struct StationCalls
             var needsThisResult = isSameCause || context.Pipeline.Plans.IsCoupled(reader, finished.Module);
             Inputs.PinOutput(station, trigger, output.Name, isNew || !needsThisResult, nowMs);
             trigger.IsInputSaved = false;
-            if (isNew || failure is not null) FailedCalls.SetDependency(trigger, output.Name, isSameCause ? failure : null);
+            if (isNew || failure is not null) FailedCalls.SetDependency(trigger, output.Name, needsThisResult ? failure : null);
             if (isSameCause && trigger.Batches.Count == 0 && reader.Batch.Kind == BatchKind.Record && BatchAfter(output, finished, alone) is { } batch)
             {
                 context.Outcomes.OpenLocalBatch(reader.Name, batch, station.Id, false, nowMs);

@@ -99,6 +99,8 @@ internal struct StationWindows
         for (var index = 0; index < change.Rejected.Count; index++)
         {
             var item = change.Rejected[index];
+            // These items are rejected because no call sees them, and no call is due for a warm record.
+            if (stationEvent.IsWarm && item.Reason.Code is "late-entry" or "window-full") continue;
             station.Context.Outputs.Reject(stationEvent.ToDeadLetter(item.Index, item.Form, station.Id, item.Reason, item.Bytes, nowMs));
         }
 

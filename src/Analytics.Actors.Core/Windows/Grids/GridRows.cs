@@ -193,8 +193,20 @@ internal sealed class GridRows(WindowPlan plan)
         if (Repeated++ == 0) RepeatedMs = rows[older].LocalMs;
     }
 
-    /// <summary>True if a row contradicts the row before it.</summary>
-    public bool HasConflictingRows() => Enumerable.Range(1, Math.Max(0, rowCount - 1)).Any(row => Contradict(rows[row - 1], rows[row]));
+    /// <summary>True if a row contradicts the row before it, or the last row with one of its keys.</summary>
+    public bool HasConflictingRows()
+    {
+        Dictionary<int, int> lastRows = [];
+        for (var row = 0; row < rowCount; row++)
+        {
+            var current = rows[row];
+            var earlier = current.Keys.Select(key => lastRows.GetValueOrDefault(key, -1)).Append(row - 1).Where(other => other >= 0).Distinct();
+            if (earlier.Any(other => Contradict(rows[other], current))) return true;
+            foreach (var key in current.Keys) lastRows[key] = row;
+        }
+
+        return false;
+    }
 
     public void Remove(bool[] which)
     {

@@ -104,7 +104,7 @@ internal sealed class AppendWindow : EntryWindow
             changed = true;
         }
 
-        RejectEvicted(added, items, ref rejected);
+        if (added is [_, ..]) RejectEvicted(added, Entries.ToArray().Min(entry => entry.TimeMs), items, ref rejected);
         if (taken is not null) changed = Replace(taken, replacedMs!.Value);
 
         if (changed) MarkChanged();

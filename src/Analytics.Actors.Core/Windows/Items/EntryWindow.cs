@@ -30,15 +30,18 @@ internal abstract class EntryWindow(WindowContext context) : TopicWindow(context
     }
 
     /// <summary>Returns a list for the items that a record adds, if its later items can evict earlier ones that a module must see.</summary>
-    private protected List<(long TimeMs, int Index)>? TrackAdded(int itemCount) => itemCount > Topic.Window && Context.NeedsEveryItem ? [] : null;
+    private protected List<(long TimeMs, int Index)>? TrackAdded(int itemCount) => itemCount > 1 && Context.NeedsEveryItem ? [] : null;
 
     /// <summary>Rejects the added items that no call will see, because their own record has evicted them.</summary>
-    private protected void RejectEvicted(List<(long TimeMs, int Index)>? added, ReadOnlySpan<ReadOnlyMemory<byte>> items, ref List<RejectedItem>? rejected)
+    /// <param name="oldestMs">No entry of the window is older.</param>
+    private protected void RejectEvicted(
+        List<(long TimeMs, int Index)> added, long oldestMs, ReadOnlySpan<ReadOnlyMemory<byte>> items, ref List<RejectedItem>? rejected)
     {
-        if (added is null) return;
-        var reason = new Rejection("window-full", $"The record has {items.Length} items for this station, but the topic's window holds {Topic.Window}. "
+        var evictedCount = Math.Max(added.Count - Topic.Window, added.Count(item => item.TimeMs < oldestMs));
+        if (evictedCount == 0) return;
+        var reason = new Rejection("window-full", $"Newer items of the same record have evicted this item from the station's window of {Topic.Window}. "
             + "Increase \"window\", or use the mode \"replace\" if only the last items matter.");
-        foreach (var (_, index) in added.Order().SkipLast(Topic.Window)) (rejected ??= []).Add(new RejectedItem(index, reason, items[index]));
+        foreach (var (_, index) in added.Order().Take(evictedCount)) (rejected ??= []).Add(new RejectedItem(index, reason, items[index]));
     }
 
     /// <summary>Appends an entry. A full window first drops its oldest entry.</summary>

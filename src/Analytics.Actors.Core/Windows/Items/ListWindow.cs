@@ -67,7 +67,7 @@ internal sealed class ListWindow(WindowContext context) : EntryWindow(context)
             changed = true;
         }
 
-        RejectEvicted(added, items, ref rejected);
+        if (added is [_, ..]) RejectEvicted(added, unorderedCount > 0 ? oldestMs : FirstMs(), items, ref rejected);
         if (changed) MarkChanged();
         return new WindowChange(changed, rejected ?? (IReadOnlyList<RejectedItem>)[]);
     }

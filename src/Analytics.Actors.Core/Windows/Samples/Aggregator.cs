@@ -111,7 +111,8 @@ internal class Aggregator(Aggregation definition)
                 AddDelta(timeMs, value, definition.LengthColumn < 0 ? 0 : values[definition.LengthColumn], periods);
             else AddValue(sample, value, periods);
             var isRegular = Kind != SeriesKind.State && definition.LengthColumn < 0;
-            if (isRegular) cadence = cadence.After(timeMs, periods.Axis.PeriodMs);
+            if (Kind == SeriesKind.Counter) cadence = cadence.After(timeMs, periods.Axis.PeriodMs);
+            else if (isRegular) cadence = cadence.SteadyAfter(timeMs, periods.Axis.PeriodMs);
         }
 
         // Any message shows that the device is alive, so the period is 0 kW unless a measurement says otherwise.

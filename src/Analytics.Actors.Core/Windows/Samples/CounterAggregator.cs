@@ -21,6 +21,9 @@ internal sealed class CounterAggregator(Aggregation definition) : Aggregator(def
     // Before any growth is known, a rise is an outlier if it multiplies the reading by this factor.
     private const double FirstOutlierFactor = 100;
 
+    // After zero, that is a megawatt-hour between two readings, even if the unit is Wh.
+    private const double FirstReadingMax = 1_000_000;
+
     // Before any growth is known, a register has returned if it is within this factor of its level.
     private const double LevelTolerance = 1.01;
 
@@ -48,7 +51,7 @@ internal sealed class CounterAggregator(Aggregation definition) : Aggregator(def
     private double Newest => HasRise ? rise.Reading : Previous;
     private long NewestMs => HasRise ? rise.HeldMs : PreviousMs;
 
-    private bool IsRiseOutlier => HasRise && (peakRate > 0 ? Outpaces(peakRate) : Previous > 0 && rise.Reading > FirstOutlierFactor * Previous);
+    private bool IsRiseOutlier => HasRise && (peakRate > 0 ? Outpaces(peakRate) : rise.Reading > (Previous > 0 ? FirstOutlierFactor * Previous : FirstReadingMax));
 
     // A period does not close with such a rise until the next reading has judged it.
     private bool IsRiseDoubtful => IsRiseOutlier && rise.HeldMs == rise.TimeMs;
@@ -69,6 +72,14 @@ internal sealed class CounterAggregator(Aggregation definition) : Aggregator(def
     }
 
     public override void HoldUntil(long timeMs, in Periods periods) => ConfirmRise(periods);
+
+    /// <summary>Returns a copy whose cells include the last rise, because release 0.10 would not read it.</summary>
+    public Aggregator WithoutRise(in Periods periods)
+    {
+        var copy = (CounterAggregator)Clone();
+        copy.ConfirmRise(periods);
+        return copy;
+    }
 
     public override AggregationState Save(in Periods periods)
     {
@@ -103,6 +114,8 @@ internal sealed class CounterAggregator(Aggregation definition) : Aggregator(def
     private void AddReading(long timeMs, double reading, bool isStart, in Periods periods)
     {
         if (Definition.Layout.TracksTransactions && Newest - reading is > 0 and < RoundingKwh) reading = Newest;
+        // A faulty meter can send a spike and then zero.
+        if (suspect < Previous && IsRiseOutlier && Contradicts(timeMs, reading)) DropRise();
         if (!double.IsNaN(suspect) && IsPlausible(NewestMs, Newest, timeMs, reading))
         {
             Count(CounterAnomaly.Glitch);
@@ -168,12 +181,14 @@ internal sealed class CounterAggregator(Aggregation definition) : Aggregator(def
     {
         if (!Contradicts(timeMs, reading)) return false;
         var usualRate = Math.Max(peakRate, RateOf(reading - Previous, timeMs - PreviousMs));
-        var isKnown = usualRate > 0 || Previous > 0;
-        return isKnown && Outpaces(usualRate);
+        if (peakRate > 0) return Outpaces(usualRate);
+        // Before any growth is known, the lower reading may also begin a new session.
+        return usualRate > 0 || Previous > 0 ? Outpaces(usualRate, OutlierFactorFromZero) : IsRiseOutlier;
     }
 
-    private bool Outpaces(double rate) =>
-        RateOf(rise.Reading - Previous, rise.TimeMs - PreviousMs) > rate * (Previous > 0 ? OutlierFactor : OutlierFactorFromZero);
+    private bool Outpaces(double rate) => Outpaces(rate, Previous > 0 ? OutlierFactor : OutlierFactorFromZero);
+
+    private bool Outpaces(double rate, double factor) => RateOf(rise.Reading - Previous, rise.TimeMs - PreviousMs) > rate * factor;
 
     private void DropRise()
     {

@@ -78,11 +78,11 @@ internal sealed class SampleSet(SampleBuffers buffers)
         return Tracks.Count < count;
     }
 
-    public SampleSnapshot Save(long epochMs, in Periods periods)
+    public SampleSnapshot Save(long epochMs, in Periods periods, bool precedesUpgrade)
     {
         var snapshot =
             new SampleSnapshot { EpochMs = epochMs, Columns = { ColumnSignatures }, Aggregations = { AggregationSignatures(periods) } };
-        foreach (var track in Tracks.Values) snapshot.Tracks.Add(track.Save(periods));
+        foreach (var track in Tracks.Values) snapshot.Tracks.Add(track.Save(periods, precedesUpgrade));
         return snapshot;
     }
 

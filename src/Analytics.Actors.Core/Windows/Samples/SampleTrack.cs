@@ -129,13 +129,18 @@ internal sealed class SampleTrack(string key, SampleBuffers buffers)
         cached = null;
     }
 
-    public TrackState Save(in Periods periods)
+    public TrackState Save(in Periods periods, bool precedesUpgrade)
     {
         var state = new TrackState { Key = key, Activity = (int)settled.Activity };
         for (var chunk = 0; chunk < Recent.Count; chunk++) state.Chunks.Add(ByteString.CopyFrom(Recent.BytesOf(chunk)));
         if (SettledMs == long.MinValue) return state;
         state.SettledMs = SettledMs;
-        foreach (var aggregator in settled.All) state.Aggregations.Add(aggregator?.Save(periods) ?? new AggregationState());
+        foreach (var aggregator in settled.All)
+        {
+            var saved = precedesUpgrade && aggregator is CounterAggregator counter ? counter.WithoutRise(periods) : aggregator;
+            state.Aggregations.Add(saved?.Save(periods) ?? new AggregationState());
+        }
+
         return state;
     }
 

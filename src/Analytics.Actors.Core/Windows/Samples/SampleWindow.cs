@@ -206,7 +206,7 @@ internal sealed class SampleWindow : TopicWindow
         if (journal.NeedsSnapshot)
         {
             journal.Restart(periods.Floor(newestMs));
-            var snapshot = samples.Save(journal.EpochMs, periods).ToByteArray();
+            var snapshot = samples.Save(journal.EpochMs, periods, Context.PrecedesUpgrade).ToByteArray();
             journal.ScaleTo(snapshot.Length);
             rows.Add((ExtraRowCount, snapshot));
         }
@@ -270,7 +270,7 @@ internal sealed class SampleWindow : TopicWindow
 
     protected override InputFragment? ShapeCore() => HasInput ? InputOf(Aggregate(Shown)) : null;
 
-    private protected override void Save(StateWriter state) => state.Raw(FirstRow(default, samples.Save(0, periods)));
+    private protected override void Save(StateWriter state) => state.Raw(FirstRow(default, samples.Save(0, periods, Context.PrecedesUpgrade)));
 
     private long NextEndMs => closedUntilMs == Never ? Never : periods.StartOf(periods.IndexOf(closedUntilMs) + 1);
 
@@ -405,8 +405,10 @@ internal sealed class SampleWindow : TopicWindow
         // A period that has waited gets its own call, because a module may look only at the newest period.
         if (awaitedUntilMs != Never) limitMs = Math.Min(limitMs, NextEndMs);
         CloseUntil(Math.Min(wait.CompleteUntilMs, limitMs));
+        var waitedUntilMs = Math.Min(awaitedUntilMs, watermarkMs);
         StopWaiting();
         if (wait.CompleteUntilMs <= closedUntilMs) (awaitedUntilMs, awaitedKey) = (wait.OverdueMs, wait.Key);
+        else if (NextEndMs <= waitedUntilMs) awaitedUntilMs = waitedUntilMs;
     }
 
     private void StopWaiting()

@@ -38,6 +38,71 @@ public class DefaultResultTests
     }
 
     [Fact]
+    public void A_call_that_waits_for_a_record_gets_the_result_of_that_record()
+    {
+        var node = Invoicing().Hold("cost");
+        node.Produce(Params, Payment(1));
+        foreach (var value in (int[])[10, 20]) node.Produce(Meters, Values(value, "S1"));
+        node.Restart();
+        foreach (var value in (int[])[10, 20]) node.Complete("cost", "S1", Result($$"""{"cost":{{value}}}"""));
+        Invoices(node).ShouldBe([(10, 10), (10, 10), (20, 20)]);
+    }
+
+    [Fact]
+    public void A_call_that_has_waited_for_a_topic_stays_ahead_of_newer_calls()
+    {
+        var node = Invoicing().Hold("cost");
+        foreach (var value in (int[])[10, 20]) node.Produce(Meters, Values(value, "S1"));
+        node.Complete("cost", "S1", Result("""{"cost":10}"""));
+        node.Produce(Params, Payment(1));
+        node.Complete("cost", "S1", Result("""{"cost":20}"""));
+        Invoices(node).ShouldBe([(10, 10), (20, 20), (20, 20)]);
+    }
+
+    [Fact]
+    public void Every_call_that_needs_a_failed_result_can_be_replayed()
+    {
+        var node = Invoicing().Module("cost", call => (int)call.Input["value"]! == 20 ? Error("away") : Result($$"""{"cost":{{call.Input["value"]}}}"""));
+        node.Produce(Params, Payment(1));
+        foreach (var value in (int[])[10, 20]) node.Produce(Meters, Values(value, "S1"));
+        node.Restart();
+        node.Produce(Params, Payment(2));
+        node.Produce(Meters, Values(30, "S1"));
+        Invoices(node).ShouldBe([(10, 10), (10, 10), (30, 30)]);
+        node.FailedCalls.Select(stored => stored.DeadLetter.Reason.Code).ShouldBe(["call-failed", "call-skipped", "call-skipped"]);
+    }
+
+    [Fact]
+    public void Two_dependencies_on_one_topic_give_the_results_of_one_record()
+    {
+        var node = new CoreNode(With("""
+            "a": { "topics": ["METERS"] }, "b": { "topics": ["METERS"] },
+            "c": { "topics": ["PARAMS"], "dependsOn": ["a", "b"], "trigger": { "event": ["PARAMS"] } }
+            """)).Module("b", call => Result($$"""{"b":{{call.Input["value"]}}}""")).Hold("a");
+        node.Produce(Meters, Values(1, "S1"));
+        node.Complete("a", "S1", Result("""{"a":1}"""));
+        node.Produce(Meters, Values(2, "S1"));
+        node.Produce(Params, Payment(1));
+        node.Complete("a", "S1", Result("""{"a":2}"""));
+        node.Calls.Where(call => call.Module == "c").Select(call => ((int)call.Input["a"]!, (int)call.Input["b"]!)).ShouldBe([(2, 2)]);
+    }
+
+    [Fact]
+    public void Each_period_that_has_waited_for_a_slow_connector_gets_its_own_call()
+    {
+        var node = new CoreNode(Registers.Replace("\"1h\", \"window\": 4", "\"15min\", \"window\": 1", StringComparison.Ordinal));
+        for (var minute = 1; minute < 185; minute += 5)
+        {
+            Read(node, "A", minute, minute);
+            if (minute % 60 == 1) Read(node, "B", minute + 1, minute);
+        }
+
+        node.Advance(60_000);
+        node.Calls.TakeLast(8).Select(call => Hours(call)[0]).ShouldBe(Enumerable.Repeat(30.0, 8));
+        node.Calls.Count.ShouldBe(12);
+    }
+
+    [Fact]
     public void Items_that_their_own_record_evicts_become_dead_letters()
     {
         var node = new CoreNode(OneModule(topicOptions: """ "time": "at" """));
@@ -76,6 +141,9 @@ public class DefaultResultTests
     [Theory]
     [InlineData("50000 50015 50030 4294967.295 50060", 60)]
     [InlineData("50000 0 0 50000 50000", 0)]
+    [InlineData("50000 50015 4294967.295 0 50060", 60)]
+    [InlineData("0 0 4294967.295 0 0", 0)]
+    [InlineData("0.5 20 1 10 20", 39.5)]
     [InlineData("50000 50015 15 30 50060", 60)]
     public void A_register_that_returns_to_its_level_counts_only_its_growth(string readings, double kwh)
     {
@@ -186,6 +254,14 @@ public class DefaultResultTests
         var pipeline = PipelineFiles.Valid(Build($$""" "METERS": {}, "PARAMS": { "triggers": false{{options}} } """, """ "m": { "topics": ["METERS", "PARAMS"] } """));
         WarmHistory.Of(pipeline, pipeline.Topics[topic]).LengthMs.ShouldBe(lengthMs);
     }
+
+    private static CoreNode Invoicing() =>
+        new(With(""" "cost": { "topics": ["METERS"], "retries": 0 }, "invoice": { "topics": ["METERS", "PARAMS"], "dependsOn": ["cost"] } """));
+
+    private static string Payment(int amount) => $$"""[{"stationId":"S1","capacity":{{amount}}}]""";
+
+    private static IEnumerable<(int Session, int Cost)> Invoices(CoreNode node) =>
+        node.Calls.Where(call => call.Module == "invoice").Select(call => ((int)call.Input["value"]!, (int)call.Input["cost"]!));
 
     private static long Ms(int minute) => FirstMs + (minute * 60_000L);
 
