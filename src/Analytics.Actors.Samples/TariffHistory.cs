@@ -68,8 +68,14 @@ internal sealed class TariffHistory
         var end = TolerantInput.Code(TolerantInput.Field(price, "endTime")) ?? "";
         var last = tariffs.LastOrDefault();
         var hasSamePrices = last?.Prices.Runs.SequenceEqual(prices.Runs) == true;
-        if (hasSamePrices && last!.EndTime == end) return;
-        var statedStart = last?.StartTime == start ? null : DateOf(start);
+        if (hasSamePrices && last!.EndTime == end)
+        {
+            isChanged |= last.StartTime != start;
+            tariffs[^1] = last with { StartTime = start };
+            return;
+        }
+
+        var statedStart = tariffs.Exists(known => known.StartTime == start) ? null : DateOf(start);
         tariffs.Add(new DatedTariff(prices, start, end, statedStart ?? (hasSamePrices ? last!.From : ArrivalOf(input) ?? DateTime.MinValue), DateOf(end)));
         if (tariffs.Count > TariffsMax) tariffs.RemoveAt(0);
         isChanged = true;

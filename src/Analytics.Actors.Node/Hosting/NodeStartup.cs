@@ -95,8 +95,9 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
             var node = Assemble(settings, kafka, outputs, pool, sources);
             var rollback = node.Admin.Deployments.Rollback;
             await rollback.ReviewCrashAsync(predecessor, startedAt, node.ConfigurationWatcher.CatchUpAsync, cancellation).ConfigureAwait(false);
-            if (!dependencies.AlignsShards) await new PipelineFileEdits(context, node).ApplyAsync(cancellation).ConfigureAwait(false);
-            return Start(node, rollback);
+            var edits = dependencies.AlignsShards ? null : new PipelineFileEdits(context, node);
+            if (edits is not null) await edits.ApplyAsync(cancellation).ConfigureAwait(false);
+            return Start(node, rollback, edits);
         }
         catch
         {
@@ -144,7 +145,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         };
     }
 
-    private RunningNode Start(RunningNode node, AutomaticRollback rollback)
+    private RunningNode Start(RunningNode node, AutomaticRollback rollback, PipelineFileEdits? edits)
     {
         node.Executors.Start();
         node.Watchdog.Start();
@@ -152,6 +153,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         node.ConfigurationWatcher.Start(async (version, cancellation) =>
         {
             await rollback.ReviewAsync(version, cancellation).ConfigureAwait(false);
+            if (edits is not null) await edits.NoteVersionAsync(version, cancellation).ConfigureAwait(false);
             var mayUpgrade = context.Pipeline.PrecedesUpgrade && !dependencies.AlignsShards;
             if (mayUpgrade) await node.Admin.Configurations.CompleteUpgradeAsync(cancellation).ConfigureAwait(false);
         });

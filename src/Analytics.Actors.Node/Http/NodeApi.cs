@@ -71,14 +71,13 @@ internal static class NodeApi
     private static async Task<IResult> HealthAsync(INodeInfo node, NodeHealth health, NodePeers peers, HttpContext context)
     {
         var own = await health.DescribeAsync();
-        if (ClusterRoutes.IsForNode(context.Request)) return NodeHealth.Respond(own);
+        if (ClusterRoutes.IsForNode(context.Request)) return health.Respond(own, context);
         // An unhealthy node's response also counts, whatever its HTTP status.
         var (responses, silent) = await peers.AskAllAsync(
             "/health", response => response.Body["status"] is not null, context.RequestAborted);
         ClusterRoutes.SetUnreachable(context, silent.Select(row => row.Entry.Node));
-        return NodeHealth.Respond(
-            NodeHealth.Merged(
-                new ClusterResponses([new NodeResponse(node.Options.NodeId, StatusCodes.Status200OK, own), .. responses], silent)));
+        var all = new ClusterResponses([new NodeResponse(node.Options.NodeId, StatusCodes.Status200OK, own), .. responses], silent);
+        return health.Respond(NodeHealth.Merged(all), context);
     }
 
     private static int Limit(HttpRequest request) => JsonResponses.Limit(request, 1_000);

@@ -30,6 +30,9 @@ internal static class LoggingSetup
         if (options.File is { } file)
         {
             RequireWritable(file);
+            var rolled = $"{Path.GetFileNameWithoutExtension(file)}_???{Path.GetExtension(file)}";
+            foreach (var earlier in Directory.GetFiles(Path.GetDirectoryName(Path.GetFullPath(file))!, rolled).Append(file).Where(File.Exists))
+                PrivateFile.Restrict(Path.GetFullPath(earlier));
             serilog.WriteTo.File(
                 new JsonLineFormatter(), file,
                 fileSizeLimitBytes: options.FileBytesMax, rollOnFileSizeLimit: true, retainedFileCountLimit: options.FilesKept, hooks: new PrivateLogFiles());
@@ -67,8 +70,7 @@ internal static class LoggingSetup
     {
         public override Stream OnFileOpened(string path, Stream underlyingStream, Encoding encoding)
         {
-            // A device such as /dev/stdout keeps its mode.
-            if (underlyingStream.CanSeek && !path.StartsWith("/dev/", StringComparison.Ordinal)) PrivateFile.Restrict(path);
+            if (underlyingStream.CanSeek) PrivateFile.Restrict(path);
             return underlyingStream;
         }
     }

@@ -22,6 +22,7 @@ internal static class BackedUpJournal
         var snapshot = $"{backup}.journal-snapshot";
         try
         {
+            PrivateFile.PrepareDatabase(snapshot);
             Snapshot(options.JournalPath, snapshot, options);
             await session.WriteAsync(_ => ValueTask.FromResult(Store(snapshot, session))).ConfigureAwait(false);
         }
@@ -37,6 +38,7 @@ internal static class BackedUpJournal
         using var session = SqliteSession.Open(backup, options, readOnly: false, creates: false);
         if (session.Query("SELECT 1 FROM sqlite_schema WHERE name = $1", _ => true, Table).Count == 0) return false;
         Directory.CreateDirectory(Path.GetDirectoryName(file)!);
+        PrivateFile.PrepareDatabase(file);
         using (var output = File.Create(file))
         {
             for (var number = 0; session.Query($"SELECT bytes FROM {Table} WHERE number = $1", row => row.Blob(0), number) is [var chunk]; number++)

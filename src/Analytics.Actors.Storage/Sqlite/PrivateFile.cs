@@ -23,9 +23,19 @@ internal static class PrivateFile
         }
     }
 
-    /// <summary>Restricts a file that everyone can read. Access that an operator has granted only to a group remains.</summary>
-    public static void Restrict(string path)
+    /// <summary>Restricts a file that everyone can read. Access that an operator has granted only to a group remains, and a device keeps its mode.</summary>
+    /// <returns>False if the file stays readable, because it belongs to another user.</returns>
+    public static bool Restrict(string path)
     {
-        if (!OperatingSystem.IsWindows() && File.GetUnixFileMode(path).HasFlag(UnixFileMode.OtherRead)) File.SetUnixFileMode(path, OwnerOnly);
+        if (OperatingSystem.IsWindows() || path.StartsWith("/dev/", StringComparison.Ordinal)) return true;
+        try
+        {
+            if (File.GetUnixFileMode(path).HasFlag(UnixFileMode.OtherRead)) File.SetUnixFileMode(path, OwnerOnly);
+            return true;
+        }
+        catch (UnauthorizedAccessException)
+        {
+            return false;
+        }
     }
 }

@@ -53,6 +53,7 @@ internal sealed class SqliteCheckpointStore : CheckpointStore
 
     public override async ValueTask RestoreAsync(Stream from, CancellationToken cancellation) => await WithTempFile(async copy =>
     {
+        PrivateFile.PrepareDatabase(copy);
         var file = File.Create(copy);
         await using (file.ConfigureAwait(false))
         {

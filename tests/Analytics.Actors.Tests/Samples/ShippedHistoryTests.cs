@@ -26,6 +26,13 @@ public sealed class ShippedHistoryTests
     }
 
     [Fact]
+    public async Task A_start_that_was_sent_before_does_not_date_a_later_change()
+    {
+        var run = await RunAsync(Enumerable.Range(0, 10), Tariff(0, Local(0), 0.25), Tariff(2, Local(2), 0.25), Tariff(8, null, 0.5));
+        run.ResultsOf("evaluation_model")[^1].GetProperty("revenue").GetDouble().ShouldBe(300, 0.1);
+    }
+
+    [Fact]
     public async Task The_hours_before_the_first_tariff_are_not_priced()
     {
         var result = (await RunAsync(Enumerable.Range(0, 10), Tariff(8, "00:00", 0.5))).ResultsOf("evaluation_model")[^1];

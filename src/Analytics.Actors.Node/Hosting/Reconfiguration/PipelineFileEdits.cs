@@ -9,8 +9,8 @@ using Analytics.Actors.Storage;
 namespace Analytics.Actors.Node.Hosting.Reconfiguration;
 
 /// <summary>
-/// Applies a node's pipeline file if it was edited since that node last started. A file that has not changed may be older than the stored pipeline,
-/// so the node only reports its difference.
+/// Applies a node's pipeline file at a start, if the file matched the stored pipeline and has been edited since. Any other file may be older than the
+/// stored pipeline, so the node only reports its difference. The store remembers which text the file of each node matched last.
 /// </summary>
 internal sealed class PipelineFileEdits(NodeContext context, RunningNode node)
 {
@@ -18,32 +18,52 @@ internal sealed class PipelineFileEdits(NodeContext context, RunningNode node)
     private readonly string file = context.Options.Pipeline;
     private readonly string text = context.Dependencies.Pipeline.Text;
 
-    private long ModifiedMs => new DateTimeOffset(File.GetLastWriteTimeUtc(file)).ToUnixTimeMilliseconds();
+    private long notedVersion;
 
     // An upgrade replaces the pipelines of the program and of the container image, which is no edit by the operator. The image dates them to 1970.
-    private bool IsShipped => ModifiedMs == 0 || Path.GetDirectoryName(Path.GetFullPath(file)) == Path.Combine(AppContext.BaseDirectory, "cluster-config");
+    private bool IsShipped => File.GetLastWriteTimeUtc(file) == DateTime.UnixEpoch
+        || Path.GetDirectoryName(Path.GetFullPath(file)) == Path.Combine(AppContext.BaseDirectory, "cluster-config");
 
     /// <summary>Call this before any shard starts.</summary>
     /// <exception cref="BadArgumentsException">The edit cannot be applied, or would lose data.</exception>
     public async Task ApplyAsync(CancellationToken cancellation)
     {
-        var digest = new RoutingRule($"pipeline file of {context.Options.NodeId}", Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(text))));
-        var isEdited = (await store.PinRulesAsync([digest], cancellation).ConfigureAwait(false)).Count > 0;
         var current = (await store.ReadConfigurationAsync(null, cancellation).ConfigureAwait(false))!;
-        var differs = current.Text != text && current.Text != StoredPipelines.StateFormerDefaults(text);
-        var isPending = differs && isEdited && !IsShipped && !await IsSupersededAsync(current, cancellation).ConfigureAwait(false);
-        if (isPending) await ApplyEditAsync(cancellation).ConfigureAwait(false);
-        else if (differs) context.Logger.ConfigurationDiffers(file, current.Number, current.By);
-        if (isEdited) await store.ReplaceRuleAsync(digest, cancellation).ConfigureAwait(false);
+        if (await NoteMatchAsync(current, text, cancellation).ConfigureAwait(false)) return;
+        // Pinning a rule that is absent stores it, so an empty one comes first.
+        await store.PinRulesAsync([MatchOf("")], cancellation).ConfigureAwait(false);
+        var hasMatched = (await store.PinRulesAsync([MatchOf(current.Text)], cancellation).ConfigureAwait(false)).Count == 0;
+        if (hasMatched && !IsShipped)
+        {
+            await ApplyEditAsync(cancellation).ConfigureAwait(false);
+            await store.ReplaceRuleAsync(MatchOf(text), cancellation).ConfigureAwait(false);
+        }
+        else
+        {
+            context.Logger.ConfigurationDiffers(file, current.Number, current.By);
+        }
     }
 
-    // True if the edit was applied while the node ran, and a later version or a rollback has replaced it.
-    private async Task<bool> IsSupersededAsync(ConfigurationVersion current, CancellationToken cancellation)
+    /// <summary>Remembers if a version was applied from the node's own file while the node runs.</summary>
+    public async Task NoteVersionAsync(long number, CancellationToken cancellation)
     {
-        if (ModifiedMs > current.AppliedMs) return false;
-        for (var number = current.Number - 1; number > 0; number--)
-            if ((await store.ReadConfigurationAsync(number, cancellation).ConfigureAwait(false))?.Text == text) return true;
-        return false;
+        if (number == notedVersion) return;
+        if (File.Exists(file) && ConfigurationFile.ReadPipeline(file).Configuration is { } present
+            && await store.ReadConfigurationAsync(number, cancellation).ConfigureAwait(false) is { } version)
+            await NoteMatchAsync(version, present.Text, cancellation).ConfigureAwait(false);
+        notedVersion = number;
+    }
+
+    private RoutingRule MatchOf(string stored) =>
+        new($"pipeline file of {context.Options.NodeId}", Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(stored))));
+
+    private async Task<bool> NoteMatchAsync(ConfigurationVersion version, string fileText, CancellationToken cancellation)
+    {
+        if (version.Text != fileText && version.Text != StoredPipelines.StateFormerDefaults(fileText)) return false;
+        var match = MatchOf(version.Text);
+        var isChanged = (await store.PinRulesAsync([match], cancellation).ConfigureAwait(false)).Count > 0;
+        if (isChanged) await store.ReplaceRuleAsync(match, cancellation).ConfigureAwait(false);
+        return true;
     }
 
     private async Task ApplyEditAsync(CancellationToken cancellation)

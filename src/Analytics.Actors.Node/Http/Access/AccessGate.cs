@@ -93,7 +93,9 @@ internal sealed class AccessGate(AccessOptions access, Authorizer authorizer, bo
     {
         authorizer.LogRejection(StatusCodes.Status403Forbidden, context.Connection.RemoteIpAddress, "");
         return new AccessDecision(
-            null, StatusCodes.Status403Forbidden, "Only the node's user and root have access. Use one of these users, or configure http.tokens.");
+            null, StatusCodes.Status403Forbidden, OperatingSystem.IsLinux()
+                ? "Only the node's user and root have access. Use one of these users, or configure http.tokens."
+                : "On this operating system, the API needs tokens. Configure http.tokens.");
     }
 
     // Writes a headers-only response with the status that gRPC clients display.

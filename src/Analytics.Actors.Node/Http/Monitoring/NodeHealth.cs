@@ -34,7 +34,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
     /// <summary>A snapshot of the executors' state for the health report.</summary>
     private sealed record LoopView(
         IReadOnlyList<ShardStatus> Shards, int Stations, long LastDeadLetterMs, IReadOnlyList<(string Topic, long SinceMs)> Silences,
-        IReadOnlyList<TopicWait> Waits, IReadOnlyList<OutageView> Outages, IReadOnlyList<string> SlowModules);
+        IReadOnlyList<TopicWait> Waits, IReadOnlyList<OutageView> Outages, IReadOnlyList<string> SlowModules, long DeadLettersDropped = 0);
 
     private const string Failing = "failing";
 
@@ -94,7 +94,12 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         if (mainLoop == "running") notes.AddRange(await NewStationNotesAsync(view.Stations).ConfigureAwait(false));
         if (view.LastDeadLetterMs > 0 && DateTimeOffset.UtcNow - DateTimeOffset.FromUnixTimeMilliseconds(view.LastDeadLetterMs) is { } ago
             && ago < DeadLetterAge)
+        {
             notes.Add($"A dead letter was created {Math.Max(0, ago.TotalSeconds):0} s ago. Run: analytics dead-letters list");
+            if (view.DeadLettersDropped > 0)
+                notes.Add($"{view.DeadLettersDropped} earlier dead letters exceed deadLetters.keptPerShard, and are only in the dead-letter topic.");
+        }
+
         foreach (var module in node.Pipeline.Callables)
         {
             var code = modules.Modules.All.GetValueOrDefault(module.Name);
@@ -224,9 +229,19 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         + $". Copy the same files to all nodes, and run: analytics modules reload {module}";
 
     /// <summary>Converts a health report to a response, with status 503 if the node cannot work.</summary>
-    public static IResult Respond(JsonObject health) =>
-        JsonResponses.Json(health,
-            health["status"]!.ToString() is "unhealthy" or "stopping" ? StatusCodes.Status503ServiceUnavailable : StatusCodes.Status200OK);
+    /// <summary>Responds with a report. Another user of the machine gets it without the texts, which name stations and quote errors.</summary>
+    public IResult Respond(JsonObject health, HttpContext context)
+    {
+        if (node.Options.Access.IsOpen && !LocalUsers.IsOwner(context))
+        {
+            foreach (var list in (string[])["problems", "notes", "stuck_calls"]) health[list] = new JsonArray();
+            health["waits_for"] = null;
+            health.Remove("outages");
+        }
+
+        var isUp = health["status"]!.ToString() is not ("unhealthy" or "stopping");
+        return JsonResponses.Json(health, isUp ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable);
+    }
 
     /// <summary>Maps the probes for supervisors and load balancers. Every port that reports health serves them.</summary>
     public void MapStatus(IEndpointRouteBuilder routes)
@@ -278,8 +293,8 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
             var phases = router.PhasesAsync();
             var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
             var running = router.SelectAsync(
-                shard => (shard.StationCount, shard.Outputs.DeadLetters.LastTimeMs, Silences: shard.SilentSources.ToList(),
-                    Queues: SlowModules.QueuesOf(shard, nowMs)));
+                shard => (shard.StationCount, shard.Outputs.DeadLetters.LastTimeMs, shard.Outputs.DeadLetters.Dropped,
+                    Silences: shard.SilentSources.ToList(), Queues: SlowModules.QueuesOf(shard, nowMs)));
             var waits = WaitViews.CaptureAsync(router);
             var outages = OutageView.ReadAsync(modules, router);
             await Task.WhenAll(phases, running, waits, outages).WaitAsync(limit).ConfigureAwait(false);
@@ -288,7 +303,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
                 await phases.ConfigureAwait(false), (int)counts.Sum(shard => shard.StationCount),
                 counts.Select(shard => shard.LastTimeMs).DefaultIfEmpty().Max(), [.. counts.SelectMany(shard => shard.Silences)],
                 await waits.ConfigureAwait(false), await outages.ConfigureAwait(false),
-                [.. SlowModules.Warnings(counts.SelectMany(shard => shard.Queues), node.Pipeline)]);
+                [.. SlowModules.Warnings(counts.SelectMany(shard => shard.Queues), node.Pipeline)], counts.Sum(shard => shard.Dropped));
             return (view, "running");
         }
         catch (TimeoutException)

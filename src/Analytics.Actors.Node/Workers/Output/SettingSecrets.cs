@@ -8,7 +8,7 @@ namespace Analytics.Actors.Node.Workers.Output;
 internal static class SettingSecrets
 {
     // A shorter value is a flag or a count, and masking it would garble every message.
-    private const int LengthMin = 4;
+    private const int LengthMin = 4, UrlPartLengthMin = 12;
 
     // Longest first, because one form can contain another.
     private static ImmutableArray<string> forms = [];
@@ -35,7 +35,7 @@ internal static class SettingSecrets
     // The output of a module is logged line by line.
     private static IEnumerable<string> FormsOf(string value, IEnumerable<string> passwords)
     {
-        string[] parts = [value, .. value.Split('\n', StringSplitOptions.TrimEntries), .. passwords];
+        string[] parts = [value, .. value.Split('\n', StringSplitOptions.TrimEntries), .. passwords, .. PartsOfUrl(value)];
         foreach (var part in parts)
         {
             var inUrl = Uri.EscapeDataString(part);
@@ -44,6 +44,12 @@ internal static class SettingSecrets
             foreach (var form in (string[])[part, Uri.UnescapeDataString(part), .. quoted, .. escaped]) yield return form;
         }
     }
+
+    // An HTTP client may print the path without the host. A short query value, such as "metric", is no key.
+    private static IEnumerable<string> PartsOfUrl(string value) =>
+        !Uri.TryCreate(value, UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https") ? []
+        : url.Query.Split('?', '&').Select(pair => pair.Split('=', 2)[^1]).Concat([url.PathAndQuery, url.AbsolutePath])
+            .Where(part => part.Length >= UrlPartLengthMin);
 
     private sealed class MaskedException(string message, string text) : Exception(message)
     {

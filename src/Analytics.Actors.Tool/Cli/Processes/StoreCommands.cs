@@ -49,6 +49,8 @@ internal static class StoreCommands
     {
         if (!Console.IsOutputRedirected) throw new BadArgumentsException("Redirect the backup to a file: analytics store backup > FILE");
         await using var store = ConnectWithJournal(Read(config, settings), Console.Error);
+        if (OperatingSystem.IsLinux() && new FileInfo("/proc/self/fd/1").LinkTarget is ['/', ..] file && File.Exists(file) && !PrivateFile.Restrict(file))
+            await Console.Error.WriteLineAsync($"Warning: Every user can read {file}. Run: chmod 600 {file}").ConfigureAwait(false);
         await using var output = Console.OpenStandardOutput();
         await store.BackUpAsync(output, stop).ConfigureAwait(false);
         return CommandRoot.Done;

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Workers.Output;
 using Analytics.Actors.Tests.Node.Http;
 using Analytics.Actors.Tests.Tool.Cli;
 using Analytics.Actors.Tests.Tool.Recompute;
@@ -46,6 +47,23 @@ public sealed class SafeDefaultTests
     }
 
     [Fact]
+    public void The_parts_of_a_secret_URL_are_masked_too()
+    {
+        SettingSecrets.Add("https://example.org/hooks/T0/B0/s3cr3tpath?units=metric&appid=s3cr3tquery4711", []);
+        SettingSecrets.Mask("metric: url /hooks/T0/B0/s3cr3tpath?q=1&appid=s3cr3tquery4711").ShouldBe("metric: url ***?q=1&appid=***");
+    }
+
+    [Fact]
+    public async Task The_status_counts_the_dead_letters_that_the_store_has_dropped()
+    {
+        await using var cluster = await ClusterAsync("return {}");
+        await cluster.StartNodeAsync(options => options with { DeadLetters = options.DeadLetters with { KeptPerShard = 1 } });
+        for (var record = 0; record < 3; record++) await cluster.SendAsync("METERS", 0, "no JSON", RecomputeCluster.NowMs);
+        await cluster.Node!.WaitUntilAsync("the note", async () =>
+            $"{(await cluster.Node.GetAsync("/health")).Body["notes"]}".Contains("2 earlier dead letters exceed", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task Another_user_gets_only_the_health_and_cannot_read_the_store()
     {
         await using var cluster = await ClusterAsync("return {}");
@@ -58,10 +76,15 @@ public sealed class SafeDefaultTests
         if (!Environment.IsPrivilegedProcess) return;
         (await StatusAsync("/api/v1/stations", "nobody")).ShouldBe("403");
         (await StatusAsync("/health", "nobody")).ShouldBe("200");
+        await cluster.SendAsync("METERS", 0, "no JSON", RecomputeCluster.NowMs);
+        await cluster.Node.WaitUntilAsync("a note", async () => (await CurlAsync(null, "/health")).Contains("A dead letter", StringComparison.Ordinal));
+        (await CurlAsync("nobody", "/health")).ShouldNotContain("A dead letter");
 
-        async Task<string> StatusAsync(string path, string? user)
+        Task<string> StatusAsync(string path, string? user) => CurlAsync(user, path, "-o", "/dev/null", "-w", "%{http_code}");
+
+        async Task<string> CurlAsync(string? user, string path, params string[] options)
         {
-            string[] arguments = ["-s", "--noproxy", "*", "-o", "/dev/null", "-w", "%{http_code}", $"http://{cluster.Node.Address}{path}"];
+            string[] arguments = ["-s", "--noproxy", "*", .. options, $"http://{cluster.Node.Address}{path}"];
             using var curl = Process.Start(new ProcessStartInfo("curl", arguments) { UserName = user, WorkingDirectory = "/", RedirectStandardOutput = true })!;
             return await curl.StandardOutput.ReadToEndAsync().EventuallyAsync();
         }

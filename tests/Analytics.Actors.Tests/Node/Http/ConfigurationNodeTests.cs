@@ -140,9 +140,11 @@ public sealed class ConfigurationNodeTests : IDisposable
             (await RunAsync(node, "apply", Text("thirdId", 3, false))).Text.ShouldContain("Add --yes");
             await ApplyAsync(node, Text("fourthId", 3, true), node);
         });
-        // This edit was applied while the node ran, and a later version has replaced it.
-        await RestartAsync(Text("thirdId", 3, true), node => Task.Run(() => node.Host.Pipeline.Topics["A"].StationPaths.ShouldBe(["fourthId"])));
-        var refusal = await Should.ThrowAsync<Exception>(() => RestartAsync(Text("thirdId", 3, false), _ => Task.CompletedTask));
+        // The file has not matched the stored pipeline, so its edit must not replace that.
+        await RestartAsync(Text("otherId", 4, true), node => Task.Run(() => node.Host.Pipeline.Topics["A"].StationPaths.ShouldBe(["fourthId"])));
+        await RestartAsync(Text("otherId", 4, true), node => ApplyAsync(node, PipelineFiles.ValidAsWritten(Text("otherId", 4, true)).WithTestTimeouts().Text, node));
+        await RestartAsync(Text("otherId", 4, true), _ => Task.CompletedTask);
+        var refusal = await Should.ThrowAsync<Exception>(() => RestartAsync(Text("otherId", 4, false), _ => Task.CompletedTask));
         refusal.Message.ShouldContain("no change that loses data");
 
         async Task RestartAsync(string text, Func<LiveNode, Task> check)
