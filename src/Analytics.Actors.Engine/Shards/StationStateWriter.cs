@@ -182,15 +182,16 @@ internal static class StationStateWriter
             reason = $"Cannot build the module input from the window of {captured.Topic}: {RecordFault.Describe(cause)}";
         }
 
-        state.Number(SavedTopic.UtcOffsetMsFieldNumber, utcOffsetMs);
         var start = state.Length;
+        state.Number(SavedTopic.UtcOffsetMsFieldNumber, utcOffsetMs);
+        var rangesStart = state.Length;
         for (var index = ranges.Count - 1; index >= 0; index--)
         {
             state.Varint((ulong)ranges[index].End.Value);
             state.Varint((ulong)ranges[index].Start.Value);
         }
 
-        if (ranges.Count > 0) state.Close(SavedTopic.FilledRangesFieldNumber, start);
+        if (ranges.Count > 0) state.Close(SavedTopic.FilledRangesFieldNumber, rangesStart);
         if (measured is not null) state.Message(SavedTopic.MeasuredFieldNumber, measured);
         if (filled is { } periods) state.OptionalNumber(SavedTopic.FilledPeriodsFieldNumber, periods);
         state.Number(SavedTopic.AsOfMsFieldNumber, storesData ? 0 : captured.Window?.AsOfMs ?? 0);

@@ -8,7 +8,8 @@ public sealed class ConversionLossTests
 {
     private const string Prelude = """
         import collections, dataclasses, datetime, decimal, enum, json, math, random, warnings, numpy
-        from analytics_actors import losses, protocol, testing
+        from analytics_actors import losses, protocol, results, testing
+        from analytics_actors.state import StateError
         Pair = collections.namedtuple("Pair", "low high")
         Box = dataclasses.make_dataclass("Box", ["content"])
         Mode = enum.IntEnum("Mode", "AC DC")
@@ -17,8 +18,11 @@ public sealed class ConversionLossTests
             with warnings.catch_warnings(record=True) as caught:
                 warnings.simplefilter("always")
                 losses._first_texts.clear()
-                with losses.as_warnings(action):
-                    action()
+                try:
+                    with losses.as_warnings(action):
+                        action()
+                except (losses.LossError, StateError) as refusal:
+                    return [f"refused: {refusal}"]
             return [str(one.message) for one in caught if one.category is testing.ConversionWarning]
 
         def check_results(exact, lossy):
@@ -30,12 +34,13 @@ public sealed class ConversionLossTests
                     value = rng.choice(wrappers)(value, rng.choice(exact))
                 found = warned(lambda: protocol.encode_reply({"field": value, "other": rng.choice(exact)}))
                 assert [word in text and "result['field']" in text for text in found] == [True] * (seed % 2), (seed, value, found)
+                assert all(text.startswith("refused") == (word in ("index", "one field", "null")) for text in found), (seed, value, found)
             print("right")
 
         """;
 
     [NumPyFact]
-    public async Task A_random_state_warns_exactly_if_the_next_call_receives_something_else() => (await NumPy.RunAsync(Prelude + """
+    public async Task A_random_state_is_refused_exactly_if_the_next_call_would_receive_something_else() => (await NumPy.RunAsync(Prelude + """
         plain = [0, 2 ** 70, -1.5, "", "2", True, None, numpy.float64(0.1), numpy.float32(0.1), numpy.int64(3), numpy.bool_(True), numpy.str_("a")]
         other = [math.nan, -math.inf, numpy.float32("nan"), decimal.Decimal(1), datetime.date(2025, 5, 1), datetime.timedelta(1), Mode.AC, {1}, range(2),
                  numpy.zeros(2), numpy.datetime64("2025-05-01"), numpy.timedelta64(1, "s"), Pair(1, 2), Box(1), collections.Counter("ab")]
@@ -54,17 +59,24 @@ public sealed class ConversionLossTests
                 return type(one) is type(read) and one == read
             return list(one) == list(read) and same(list(one.values()), list(read.values())) if type(one) is dict else all(map(same, one, read))
 
+        def as_json(value):
+            try:
+                return json.loads(results.to_json({"value": value}))["value"]
+            except losses.LossError:
+                return NotImplemented
+
         verdicts = collections.Counter()
         for seed in range(4000):
             value, saved = draw(random.Random(seed), 3), {}
             found = warned(lambda: testing.call(lambda station, data, state: state.update(value=value), "S1", {}, saved))
-            assert bool(found) != same(value, saved["value"]), (seed, value, found)
+            assert bool(found) != same(value, as_json(value) if found else saved["value"]), (seed, value, found)
+            assert not found or (found[0].startswith("refused") and not saved), (seed, value, found)
             verdicts[bool(found)] += 1
         print(min(verdicts[True], verdicts[False]) > 500)
         """)).ShouldBe("True");
 
     [NumPyFact]
-    public async Task A_random_result_warns_once_of_a_planted_loss_and_never_otherwise() => (await NumPy.RunAsync(Prelude + """
+    public async Task A_random_result_reports_a_planted_loss_once_and_never_otherwise() => (await NumPy.RunAsync(Prelude + """
         check_results(
             [1, 0.1, "a", None, math.nan, {1: 2}, {3}, Mode.AC, decimal.Decimal("4.10"), datetime.date(2025, 5, 1), numpy.array([1.5, math.nan]),
              numpy.ma.masked_invalid([1, math.inf]), numpy.ma.masked, numpy.array(["2025-05-01"], "datetime64[ns]"), numpy.float32(0.1), numpy.array(2.0)],
@@ -74,7 +86,7 @@ public sealed class ConversionLossTests
         """)).ShouldBe("right");
 
     [PandasFact]
-    public async Task A_pandas_value_warns_if_it_loses_labels() => (await NumPy.RunAsync(Prelude + """
+    public async Task A_pandas_value_is_refused_if_it_loses_labels() => (await NumPy.RunAsync(Prelude + """
         warnings.simplefilter("ignore")
         import pandas
         rows = pandas.DataFrame({"tariff": ["peak", "night", "peak"], "gun": [0, 1, 1], "kwh": [4.0, math.nan, 5.0]})

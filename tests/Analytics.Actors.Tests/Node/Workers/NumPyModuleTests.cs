@@ -59,6 +59,7 @@ public sealed class NumPyModuleTests
     {
         await using var folder = new ModuleFolder().Write("pipeline.json", """
             {
+              "timeZone": "+08:00",
               "topics": {
                 "load": { "time": "t", "mode": "merge", "window": 2, "period": "1h", "shape": { "kind": "grid", "times": "t", "rowSeries": ["kw"] } }
               },
