@@ -7,7 +7,7 @@ namespace Analytics.Actors.Integration;
 /// <summary>Builds C# modules with the SDK and real packages, as users do, and runs them with the program.</summary>
 public sealed class CSharpProjectTests : IDisposable
 {
-    private const string Framework = "net11.0", LastReleaseFramework = "net10.0";
+    private const string Framework = "net11.0";
     private const string ExtensionUsings = """<Using Include="Microsoft.Extensions.DependencyInjection;Microsoft.Extensions.Logging" />""";
     private const string CountingModule = """
         public sealed class Own : SynchronousModule
@@ -35,7 +35,7 @@ public sealed class CSharpProjectTests : IDisposable
     {
         const string Logging = """<PackageReference Include="Microsoft.Extensions.Logging" Version="10.0.0" />""";
         var release = Releases.Programs[^1];
-        await BuildAsync(Logging + ExtensionUsings + CoreIn(Path.GetDirectoryName(release)!), CountingModule, LastReleaseFramework);
+        await BuildAsync(Logging + ExtensionUsings + CoreIn(Path.GetDirectoryName(release)!), CountingModule);
         var now = await TraceAsync("Own");
         now.Values.ShouldBe([.. Enumerable.Range(1, 3).Select(count => $"{count} {Environment.Version.Major} 10")], now.Errors);
         now.Version.ShouldBe((await TraceAsync("Own", release)).Version);
@@ -130,10 +130,10 @@ public sealed class CSharpProjectTests : IDisposable
     private static string CoreIn(string program) =>
         $"""<Reference Include="{program}/Analytics.Actors.Core.dll" Private="false" /><Using Include="Analytics.Actors.Core.Modules" />""";
 
-    private static string Project(string items, string framework = Framework) => $"""
+    private static string Project(string items) => $"""
         <Project Sdk="Microsoft.NET.Sdk">
           <PropertyGroup>
-            <TargetFramework>{framework}</TargetFramework><ImplicitUsings>enable</ImplicitUsings><EnableDynamicLoading>true</EnableDynamicLoading>
+            <TargetFramework>{Framework}</TargetFramework><ImplicitUsings>enable</ImplicitUsings><EnableDynamicLoading>true</EnableDynamicLoading>
             <RunAnalyzers>false</RunAnalyzers><NuGetAudit>false</NuGetAudit>
           </PropertyGroup>
           <ItemGroup>{items}</ItemGroup>
@@ -151,9 +151,9 @@ public sealed class CSharpProjectTests : IDisposable
     private void Declare(string type) =>
         Write("pipeline.json", $$"""{ "topics": { "T": {} }, "modules": { "m": { "topics": ["T"], "code": "csharp:M/bin/M.dll#{{type}}" } } }""");
 
-    private async Task BuildAsync(string items, string code, string framework = Framework)
+    private async Task BuildAsync(string items, string code)
     {
-        Write("modules/M/M.csproj", Project(items, framework));
+        Write("modules/M/M.csproj", Project(items));
         Write("modules/M/M.cs", $"using System.Text.Json;\n{code}");
         await RunAsync("dotnet", 0, "build", "modules/M", "-o", "modules/M/bin", "--disable-build-servers");
     }

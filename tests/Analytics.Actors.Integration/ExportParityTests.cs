@@ -63,7 +63,7 @@ public class ExportParityTests
 
         var exported = ByStation(File.ReadLines(folder.File("inputs.jsonl")).Select(line => JsonNode.Parse(line)!["input"]!));
         exported.Count.ShouldBeGreaterThan(Records / 2);
-        exported.ShouldContain(input => input.Contains("\"stale_topics\":[\"MODULE", StringComparison.Ordinal));
+        exported.ShouldContain(input => input.Contains("\"missing_topics\":[\"MODULE", StringComparison.Ordinal));
         exported.ShouldContain(input => input.Contains("\"missing_topics\":[]", StringComparison.Ordinal));
         var expected = ByStation(live);
         // Single inputs are compared first, because the message for two long lists is cut before their difference.

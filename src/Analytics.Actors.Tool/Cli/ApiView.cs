@@ -151,6 +151,10 @@ internal sealed class ApiView
         if (reply?.Trim().ToLowerInvariant() is not ("y" or "yes")) throw new BadArgumentsException("Canceled. Nothing was changed.");
     }
 
+    /// <summary>Asks in a terminal, and only warns elsewhere.</summary>
+    public Task AskOrWarnAsync(ParseResult parse, bool isConfirmed, string text, CancellationToken cancellation) => context.IsInteractive && !isConfirmed
+        ? ConfirmAsync(parse, false, text, cancellation) : parse.InvocationConfiguration.Error.WriteLineAsync(Fit($"Warning: {text}"));
+
     public static Option<bool> YesOption() => new("--yes") { Description = "Do not ask for confirmation." };
 
     /// <summary>Runs until Ctrl-C, which is the normal way to stop watching and counts as success.</summary>

@@ -44,7 +44,7 @@ public sealed class TransactionSetupTests(SharedKafka kafka)
 
         // After a failed transaction, the node must search the partitions that have records.
         await admin.RevokeAsync(User, ResourceType.Topic, Cluster.Guidance, AclOperation.Read, AclOperation.Write);
-        sent.AddRange(await records.SendAsync(2, 12));
+        sent.AddRange(await records.SendAsync(1, 12));
         await ReportsAsync(cluster, node, $"Grant the Read ACL on topic {Cluster.Guidance}");
         await admin.GrantAsync(User, ResourceType.Topic, Cluster.Guidance, AclOperation.Read, AclOperation.Write);
         await Wait.UntilAsync(

@@ -32,7 +32,8 @@ public sealed class OtherStoreTests(SharedKafka kafka)
         await records.WaitUploadedAsync(sent);
         first.Logged("ShardFenced").ShouldBe(0, "the first node keeps its shards");
         (await first.EndAsync(Signal.Terminate)).ShouldBe(0, cluster.State());
-        await cluster.StartedAsync(other);
-        (await other.EndAsync(Signal.Terminate)).ShouldBe(0, cluster.State());
+        // The group's store is still on this machine, so the new one must not take its place.
+        (await other.Process.ExitAsync(Limit)).ShouldBe(1, cluster.State());
+        other.Process.Errors.ShouldContain("has its state and positions in");
     }
 }

@@ -24,7 +24,7 @@ public sealed class OutputTopicTests(SharedKafka kafka, ITestOutputHelper output
         await records.WaitUploadedAsync(sent);
 
         await admin.DeleteAsync(Cluster.Guidance);
-        sent.AddRange(await records.SendAsync(0, 40));
+        for (var partition = 0; partition < Cluster.Partitions; partition++) sent.AddRange(await records.SendAsync(partition, 10));
         await WaitForProblemAsync(cluster, node, $"Topic {Cluster.Guidance} was deleted", "Create it with 4 partitions", Limit);
         admin.Topics().ShouldNotContainKey(Cluster.Guidance, "the node had it made");
 
@@ -75,6 +75,7 @@ public sealed class OutputTopicTests(SharedKafka kafka, ITestOutputHelper output
             Limit, () => $"health names the compacted topic; {cluster.State()}");
 
         $"{await node.GetAsync("health")}".ShouldNotContain($"Topic {Cluster.Evaluation} is compacted");
+        await cluster.StartedAsync(node);
         await node.StopAsync();
     }
 

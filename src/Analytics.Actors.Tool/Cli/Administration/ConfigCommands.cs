@@ -117,13 +117,14 @@ internal sealed class ConfigCommands(CliContext context)
         return command;
     }
 
-    /// <summary>Shows the destructive changes of a plan before it is applied, and asks for confirmation.</summary>
+    /// <summary>Shows the destructive changes of a plan before it is applied, and asks in a terminal.</summary>
     /// <param name="body">The request that applies the plan. It is bound to the version of the plan.</param>
     internal static async Task AnnounceLossAsync(ApiView view, ParseResult parse, JsonNode plan, JsonObject body, bool isConfirmed, CancellationToken stop)
     {
         if (IsTrue(plan["refused"]) || plan["changes"]!.AsArray().Where(change => IsTrue(change!["destructive"])).ToList() is not [_, ..] changes) return;
         body["expected"] ??= (long?)plan["current"];
-        await view.ConfirmAsync(parse, isConfirmed, $"{string.Join('\n', changes.Select(DescribeChange))}.", stop).ConfigureAwait(false);
+        var text = $"{string.Join('\n', changes.Select(DescribeChange))}.";
+        await view.AskOrWarnAsync(parse, isConfirmed, text, stop).ConfigureAwait(false);
     }
 
     private static string DescribeChange(JsonNode? change) =>

@@ -137,7 +137,6 @@ public sealed class ConfigurationNodeTests : IDisposable
         await RestartAsync(Text("otherId", 3, true), async node =>
         {
             node.Host.Pipeline.Topics["A"].StationPaths.ShouldBe(["thirdId"]);
-            (await RunAsync(node, "apply", Text("thirdId", 3, false))).Text.ShouldContain("Add --yes");
             await ApplyAsync(node, Text("fourthId", 3, true), node);
         });
         // The file has not matched the stored pipeline, so its edit must not replace that.
@@ -321,7 +320,7 @@ public sealed class ConfigurationNodeTests : IDisposable
 
     private async Task<string> ApplyAsync(LiveNode node, string text, LiveNode other)
     {
-        var (code, output) = await RunAsync(node, "apply", text, "--yes", "--by", "张", "--comment", "a test", "--wait", $"{Waiting.Timeout.TotalSeconds:0}");
+        var (code, output) = await RunAsync(node, "apply", text, "--by", "张", "--comment", "a test", "--wait", $"{Waiting.Timeout.TotalSeconds:0}");
         code.ShouldBe(CommandRoot.Done, output);
         output.ShouldContain("every node runs it");
         await other.WaitUntilAsync("the other node runs it too", () => Task.FromResult(other.Host.Running!.ConfigurationWatcher.RunningVersion == node.Host.Running!.ConfigurationWatcher.RunningVersion));

@@ -136,7 +136,7 @@ public sealed class DeploymentTests : IAsyncLifetime
         }
 
         (await cluster.RunAsync("modules", "rollback", "99")).Error.ShouldContain("version 99 was not found");
-        (await cluster.RunAsync("modules", "rollback", "1", "--yes")).Code.ShouldBe(0);
+        (await cluster.RunAsync("modules", "rollback", "1")).Code.ShouldBe(0);
         (await cluster.RunAsync("modules", "rollback")).Error.ShouldContain("There is no deployment to undo");
     }
 
