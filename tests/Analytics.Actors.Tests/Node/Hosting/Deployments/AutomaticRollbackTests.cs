@@ -228,7 +228,9 @@ public sealed class AutomaticRollbackTests : IAsyncLifetime
         await cluster.SwitchedAsync();
         await cluster.SendAsync();
         var run = await deploying;
-        (run.Code, run.Lines[^1]).ShouldBe((1, "m has failed 2 of 8 calls. It has not been rolled back. Run: analytics cluster status"));
+        run.Code.ShouldBe(1);
+        // If the failures come last, a successful call is repeated to verify them.
+        run.Lines[^1].ShouldMatch(@"^m has failed 2 of (8|9|10) calls\. It has not been rolled back\. Run: analytics cluster status$");
     }
 
     [Fact, Trait("Tier", "Gate")]

@@ -100,7 +100,7 @@ internal sealed class DeploymentCluster : IAsyncDisposable
     public async Task DeployAsync(string tag, string inCall = "pass", string? pipeline = null)
     {
         Write(tag, inCall, pipeline: pipeline);
-        var run = await TryDeployAsync("--no-rehearsal", "--wait", "0", "--by", "anna");
+        var run = await TryDeployAsync("--no-rehearsal", "--yes", "--wait", "0", "--by", "anna");
         run.Output.ShouldContain("Loaded on", customMessage: run.Output + run.Error);
         await SwitchedAsync();
     }

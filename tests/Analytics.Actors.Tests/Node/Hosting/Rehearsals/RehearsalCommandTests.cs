@@ -86,18 +86,20 @@ public sealed class RehearsalCommandTests
 
     [Fact]
     [Trait("Suite", "scenarios")]
-    public async Task A_suspicious_difference_or_a_destructive_change_asks_in_a_terminal_and_warns_in_a_script()
+    public async Task A_suspicious_difference_or_a_destructive_change_asks_in_a_terminal_and_is_rejected_in_a_script()
     {
         await using var project = new ForecastProject();
         await project.StartAsync();
         var file = project.Cluster.PathOf("pipeline.json");
         project.WriteForecast("result['kw'] *= 1000");
-        (await project.DeployAsync(0, "--dry-run")).ShouldContain("Nothing was changed (--dry-run).");
+        (await project.DeployAsync(2, "--dry-run")).ShouldContain("Not deployed, because of suspicious differences. To deploy anyway, add --yes.");
+        (await project.DeployAsync(0, "--dry-run", "--yes")).ShouldContain("Nothing was changed (--dry-run).");
         (await CommandRun.ReplyingAsync("n", project.Node, "modules", "deploy", file)).Output.ShouldMatch(@"SUSPICIOUS(?s:.*)Continue\?");
-        (await project.DeployAsync(0)).ShouldMatch("Version 3: (?s:.*)Warning: The deployment has suspicious differences");
+        (await project.DeployAsync(2)).ShouldContain("Not deployed");
+        (await project.DeployAsync(0, "--yes")).ShouldContain("Version 3: ");
 
         project.Write("pipeline.json", Pipeline.Replace("\"dependsOn\"", "\"enabled\": false, \"dependsOn\""));
-        (await project.DeployAsync(2, "--strict", "--no-rehearsal")).ShouldMatch(@"module plan: disabled: .*\(destructive\)");
+        (await project.DeployAsync(2, "--no-rehearsal")).ShouldMatch(@"module plan: disabled: .*\(destructive\)");
         (await CommandRun.ReplyingAsync("n", project.Node, "config", "apply", file)).Output.ShouldMatch(@"\(destructive\). Continue\?");
         (await CommandRun.ReplyingAsync("y", project.Node, "modules", "deploy", file, "--wait", "0")).Output.ShouldMatch(@"Continue\?.*Version 4");
         (await CommandRun.ReplyingAsync("n", project.Node, "modules", "rollback")).Code.ShouldBe(0);
