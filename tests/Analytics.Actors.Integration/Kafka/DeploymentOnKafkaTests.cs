@@ -115,7 +115,7 @@ public sealed class DeploymentOnKafkaTests(SharedKafka kafka) : IClassFixture<Sh
         await BeginAsync(nodes: 3);
         var (dying, gate) = (cluster.Nodes[2], project.File("loading"));
         var deploying = DeployAsync(
-            "second", 0, atImport: $"open(r'{gate}', 'w').close()\nwhile not os.path.exists(r'{gate}.done'): time.sleep(0.05)");
+            "second", 0, atImport: $"open(r'{gate}', 'w').close()\nwhile not os.path.exists(r'{gate}.done'): time.sleep(0.05)", options: "--yes");
         await Wait.UntilAsync(() => File.Exists(gate), Limit, cluster.State);
         // The node may have received the request, but it cannot have responded.
         await dying.EndAsync(Signal.Kill);
