@@ -96,6 +96,20 @@ internal static class Inputs
         return new ArraySegment<CapturedTopic>(all, 0, count);
     }
 
+    /// <summary>Pins the topics that have arrived for a waiting trigger in the triggers that await it, so that all of them have the same data.</summary>
+    public static void PinForDependents(Station station, Trigger trigger, long nowMs)
+    {
+        foreach (var dependent in trigger.Dependents)
+        {
+            var isAwaited = dependent.Awaits.IndexOf(trigger.Id) >= 0 || dependent.Awaits.IndexOf(-trigger.Id) >= 0;
+            if (!isAwaited) continue;
+            dependent.Pinned = PinAll(station, station.Context.Modules[dependent.Module], dependent.Pinned, default, nowMs);
+            dependent.IsInputSaved = false;
+            station.Context.Calls.Measure(dependent);
+            PinForDependents(station, dependent, nowMs);
+        }
+    }
+
     /// <summary>
     /// Pins a module's current output for a trigger that has waited for it. The output becomes the last of the pinned topics.
     /// </summary>

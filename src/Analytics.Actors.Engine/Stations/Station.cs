@@ -350,6 +350,7 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
             if (!hasFlags || !Windows.IsEmpty) continue;
             queue.HasFailed = null;
             queue.LacksResult = false;
+            queue.Failure = null;
             isDirty = true;
         }
 

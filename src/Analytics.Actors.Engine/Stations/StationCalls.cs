@@ -88,10 +88,11 @@ internal struct StationCalls
     /// <param name="pinned">The topic data that the cause itself supplies.</param>
     /// <param name="recordMs">The timestamp of the record that is the cause, or the time of the timer.</param>
     /// <param name="traceParent">The trace context of the record that is the cause.</param>
+    /// <param name="isTick">True for an interval. After a failed dependency, it leaves no dead letter, because it would leave one at every tick.</param>
     public void Begin(
         Station station, ExecutionPlan plan, ReadOnlySpan<(string Module, PendingBatch Batch)> pending, CapturedTopic[] pinned,
         long recordMs, long nowMs,
-        EventSpan? span = null, string? traceParent = null)
+        EventSpan? span = null, string? traceParent = null, bool isTick = false)
     {
         if (plan.IsEmpty && pending.Length == 0) return;
         var steps = plan.Steps;
@@ -112,7 +113,8 @@ internal struct StationCalls
             var planned = awaited.Count;
             if (step.IsDirect || planned > 0) own = AwaitEarlier(station, plan, step, own, ref awaited, nowMs);
 
-            var trigger = Fire(station, step, awaited, planned, pending, own, nowMs, ownSpan, traceParent);
+            var trigger = isTick && HasFailedDependency(step) ? Skip(station, step.Module, pending, NoOutputReason, nowMs)
+                : Fire(station, step, awaited, planned, pending, own, nowMs, ownSpan, traceParent);
             trigger?.RecordMs = recordMs;
             begun[index] = trigger;
         }
@@ -527,6 +529,7 @@ internal struct StationCalls
             if (isDue) station.Context.Outputs.Raise(new TimerFired(station.Context.Outputs.Shard, "incomplete", station.Id));
             queue.EndWait(index--);
             Capture(station, module, trigger, nowMs);
+            Inputs.PinForDependents(station, trigger, nowMs);
         }
     }
 
@@ -552,6 +555,7 @@ internal struct StationCalls
         trigger.IsInputSaved = false;
         station.CoreIsDirty = true;
         station.Context.Calls.Measure(trigger);
+        Inputs.PinForDependents(station, trigger, nowMs);
         return true;
     }
 

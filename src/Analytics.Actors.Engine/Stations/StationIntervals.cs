@@ -71,7 +71,7 @@ internal struct StationIntervals
             station.CoreIsDirty = true;
             // A call from an earlier interval that has not started also serves this interval. Otherwise calls would pile up behind a stuck call.
             if (station.Calls.Of(module).Latest is { Batches.Count: 0 }) continue;
-            station.Calls.Begin(station, context.Pipeline.Plans.OfModule(configuration.Name), [], [], clock.At(nowMs), nowMs);
+            station.Calls.Begin(station, context.Pipeline.Plans.OfModule(configuration.Name), [], [], clock.At(nowMs), nowMs, isTick: true);
         }
     }
 

@@ -27,6 +27,9 @@ internal sealed class CounterAggregator(Aggregation definition) : Aggregator(def
     // Before any growth is known, a register has returned if it is within this factor of its level.
     private const double LevelTolerance = 1.01;
 
+    // A reading after a spike may have grown by this factor.
+    private const double SameLevelFactor = 1.5;
+
     private Rise rise;
     private double peakRate;
     private CounterSteps steps = CounterSteps.None;
@@ -114,8 +117,8 @@ internal sealed class CounterAggregator(Aggregation definition) : Aggregator(def
     private void AddReading(long timeMs, double reading, bool isStart, in Periods periods)
     {
         if (Definition.Layout.TracksTransactions && Newest - reading is > 0 and < RoundingKwh) reading = Newest;
-        // A faulty meter can send a spike and then zero.
-        if (suspect < Previous && IsRiseOutlier && Contradicts(timeMs, reading)) DropRise();
+        // A faulty meter can send a spike and then zero. So can a counter of sessions, but its rise is far smaller.
+        if (suspect < Previous && Contradicts(timeMs, reading) && Outpaces(UsualRate(timeMs, reading), OutlierFactorFromZero)) DropRise();
         if (!double.IsNaN(suspect) && IsPlausible(NewestMs, Newest, timeMs, reading))
         {
             Count(CounterAnomaly.Glitch);
@@ -180,11 +183,13 @@ internal sealed class CounterAggregator(Aggregation definition) : Aggregator(def
     private bool ExposesOutlier(long timeMs, double reading)
     {
         if (!Contradicts(timeMs, reading)) return false;
-        var usualRate = Math.Max(peakRate, RateOf(reading - Previous, timeMs - PreviousMs));
-        if (peakRate > 0) return Outpaces(usualRate);
-        // Before any growth is known, the lower reading may also begin a new session.
-        return usualRate > 0 || Previous > 0 ? Outpaces(usualRate, OutlierFactorFromZero) : IsRiseOutlier;
+        var usualRate = UsualRate(timeMs, reading);
+        // Before any growth is known, a reading that is not close to the previous level may begin a new session.
+        if (peakRate > 0 || reading < SameLevelFactor * Previous) return Outpaces(usualRate);
+        return usualRate > 0 ? Outpaces(usualRate, OutlierFactorFromZero) : IsRiseOutlier;
     }
+
+    private double UsualRate(long timeMs, double reading) => Math.Max(peakRate, RateOf(reading - Previous, timeMs - PreviousMs));
 
     private bool Outpaces(double rate) => Outpaces(rate, Previous > 0 ? OutlierFactor : OutlierFactorFromZero);
 

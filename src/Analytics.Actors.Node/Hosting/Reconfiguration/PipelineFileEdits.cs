@@ -33,7 +33,7 @@ internal sealed class PipelineFileEdits(NodeContext context, RunningNode node)
         // Pinning a rule that is absent stores it, so an empty one comes first.
         await store.PinRulesAsync([MatchOf("")], cancellation).ConfigureAwait(false);
         var hasMatched = (await store.PinRulesAsync([MatchOf(current.Text)], cancellation).ConfigureAwait(false)).Count == 0;
-        if (hasMatched && !IsShipped)
+        if (hasMatched && !IsShipped && !await IsRevertedAsync(current, cancellation).ConfigureAwait(false))
         {
             await ApplyEditAsync(cancellation).ConfigureAwait(false);
             await store.ReplaceRuleAsync(MatchOf(text), cancellation).ConfigureAwait(false);
@@ -52,6 +52,15 @@ internal sealed class PipelineFileEdits(NodeContext context, RunningNode node)
             && await store.ReadConfigurationAsync(number, cancellation).ConfigureAwait(false) is { } version)
             await NoteMatchAsync(version, present.Text, cancellation).ConfigureAwait(false);
         notedVersion = number;
+    }
+
+    // True if the file has the text of an earlier version, and has not changed since that version was replaced.
+    private async Task<bool> IsRevertedAsync(ConfigurationVersion current, CancellationToken cancellation)
+    {
+        if (new DateTimeOffset(File.GetLastWriteTimeUtc(file)).ToUnixTimeMilliseconds() > current.AppliedMs) return false;
+        for (var number = current.Number - 1; number > 0; number--)
+            if ((await store.ReadConfigurationAsync(number, cancellation).ConfigureAwait(false))?.Text == text) return true;
+        return false;
     }
 
     private RoutingRule MatchOf(string stored) =>

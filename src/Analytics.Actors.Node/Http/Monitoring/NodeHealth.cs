@@ -228,8 +228,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         + string.Join("; ", nodesByVersion.Select(nodes => $"version {nodes.Key} on {string.Join(", ", nodes)}"))
         + $". Copy the same files to all nodes, and run: analytics modules reload {module}";
 
-    /// <summary>Converts a health report to a response, with status 503 if the node cannot work.</summary>
-    /// <summary>Responds with a report. Another user of the machine gets it without the texts, which name stations and quote errors.</summary>
+    /// <summary>Responds with 503 if the node cannot work. Another user of the machine gets no texts, because they name stations and quote errors.</summary>
     public IResult Respond(JsonObject health, HttpContext context)
     {
         if (node.Options.Access.IsOpen && !LocalUsers.IsOwner(context))

@@ -73,6 +73,32 @@ public class DefaultResultTests
     }
 
     [Fact]
+    public void A_dependent_has_the_data_that_arrived_while_its_dependency_waited()
+    {
+        var node = new CoreNode(With("""
+            "cost": { "topics": ["METERS", "PARAMS"] }, "invoice": { "topics": ["METERS"], "dependsOn": ["cost"] }
+            """)).Hold("cost");
+        node.Produce(Params, Payment(1));
+        foreach (var value in (int[])[10, 20]) node.Produce(Meters, Values(value, "S1"));
+        node.Restart();
+        foreach (var value in (int[])[10, 10, 20]) node.Complete("cost", "S1", Result($$"""{"cost":{{value}}}"""));
+        Invoices(node).ShouldBe([(10, 10), (10, 10), (20, 20)]);
+    }
+
+    [Fact]
+    public void An_interval_after_a_failed_dependency_is_skipped_without_a_dead_letter()
+    {
+        var node = new CoreNode(With("""
+            "cost": { "topics": ["METERS"], "retries": 0 },
+            "tick": { "topics": ["METERS"], "dependsOn": ["cost"], "requires": ["METERS"], "trigger": { "interval": "1s" } }
+            """)).Module("cost", _ => Error("away"));
+        node.Produce(Meters, Values(1, "S1"));
+        node.Advance(10_000);
+        node.Calls.ShouldNotContain(call => call.Module == "tick");
+        node.FailedCalls.ShouldHaveSingleItem().DeadLetter.Reason.Code.ShouldBe("call-failed");
+    }
+
+    [Fact]
     public void Two_dependencies_on_one_topic_give_the_results_of_one_record()
     {
         var node = new CoreNode(With("""
@@ -144,6 +170,8 @@ public class DefaultResultTests
     [InlineData("50000 50015 4294967.295 0 50060", 60)]
     [InlineData("0 0 4294967.295 0 0", 0)]
     [InlineData("0.5 20 1 10 20", 39.5)]
+    [InlineData("1000 9999 1030 1045 1060", 60)]
+    [InlineData("0 0.5 12 0 3", 15)]
     [InlineData("50000 50015 15 30 50060", 60)]
     public void A_register_that_returns_to_its_level_counts_only_its_growth(string readings, double kwh)
     {

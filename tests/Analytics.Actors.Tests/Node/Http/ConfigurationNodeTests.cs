@@ -143,6 +143,8 @@ public sealed class ConfigurationNodeTests : IDisposable
         await RestartAsync(Text("otherId", 4, true), node => Task.Run(() => node.Host.Pipeline.Topics["A"].StationPaths.ShouldBe(["fourthId"])));
         await RestartAsync(Text("otherId", 4, true), node => ApplyAsync(node, PipelineFiles.ValidAsWritten(Text("otherId", 4, true)).WithTestTimeouts().Text, node));
         await RestartAsync(Text("otherId", 4, true), _ => Task.CompletedTask);
+        // This file has the text of a version that was replaced later.
+        await RestartAsync(Text("thirdId", 3, true), node => Task.Run(() => node.Host.Pipeline.Topics["A"].StationPaths.ShouldBe(["otherId"])));
         var refusal = await Should.ThrowAsync<Exception>(() => RestartAsync(Text("otherId", 4, false), _ => Task.CompletedTask));
         refusal.Message.ShouldContain("no change that loses data");
 
