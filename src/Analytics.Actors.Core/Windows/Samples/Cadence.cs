@@ -15,7 +15,7 @@ internal readonly record struct Cadence(long LastMs, long IntervalMs)
         return new Cadence(timeMs, Math.Max(gapMs, IntervalMs - (IntervalMs / 8)));
     }
 
-    /// <summary>Like <see cref="After"/>, but one outage at most doubles the interval. The interval of such a key also says which periods it has passed.</summary>
+    /// <summary>Like <see cref="After"/>, but an outage at most doubles the interval, which also says which periods the key has passed.</summary>
     public Cadence SteadyAfter(long timeMs, long periodMs) => After(timeMs, periodMs) is var next && IntervalMs > 0 && next.IntervalMs > 2 * IntervalMs
         ? next with { IntervalMs = 2 * IntervalMs } : next;
 

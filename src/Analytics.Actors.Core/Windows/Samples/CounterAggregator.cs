@@ -54,7 +54,8 @@ internal sealed class CounterAggregator(Aggregation definition) : Aggregator(def
     private double Newest => HasRise ? rise.Reading : Previous;
     private long NewestMs => HasRise ? rise.HeldMs : PreviousMs;
 
-    private bool IsRiseOutlier => HasRise && (peakRate > 0 ? Outpaces(peakRate) : rise.Reading > (Previous > 0 ? FirstOutlierFactor * Previous : FirstReadingMax));
+    private bool IsRiseOutlier =>
+        HasRise && (peakRate > 0 ? Outpaces(peakRate) : rise.Reading > (Previous > 0 ? FirstOutlierFactor * Previous : FirstReadingMax));
 
     // A period does not close with such a rise until the next reading has judged it.
     private bool IsRiseDoubtful => IsRiseOutlier && rise.HeldMs == rise.TimeMs;

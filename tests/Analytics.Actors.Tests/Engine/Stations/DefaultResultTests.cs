@@ -5,6 +5,8 @@ using Analytics.Actors.Charging;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Pipeline.History;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Tests.Core.Pipeline;
 using static Analytics.Actors.Tests.Engine.CoreNode;
 using static Analytics.Actors.Tests.Engine.SmallPipelines;
@@ -83,6 +85,17 @@ public class DefaultResultTests
         node.Restart();
         foreach (var value in (int[])[10, 10, 20]) node.Complete("cost", "S1", Result($$"""{"cost":{{value}}}"""));
         Invoices(node).ShouldBe([(10, 10), (10, 10), (20, 20)]);
+    }
+
+    [Fact]
+    public void A_forgotten_station_has_no_failed_dependency()
+    {
+        var node = Invoicing().Module("cost", _ => Error("away"));
+        node.Produce(Meters, Values(1, "S1"));
+        node.Send(new StationCommandIssued(1, node.Shard.Id, node.Shard.Epoch, "S1", StationCommand.Forget, "anna"));
+        node.Produce(Params, Payment(1));
+        node.Advance(3_000);
+        node.Calls.Count(call => call.Module == "invoice").ShouldBe(1);
     }
 
     [Fact]
