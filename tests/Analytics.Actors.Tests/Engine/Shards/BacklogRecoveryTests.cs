@@ -89,13 +89,13 @@ public sealed class BacklogRecoveryTests
         node.Produce("METERS", """{"stationId":"S1","value":1}""");
         node.Complete("a", "S1", Result("""{"a":1}"""));
 
-        // The first call of b waits for PARAMS, so it joins the queue after the second call.
+        // The first call of b waits for PARAMS, and must stay ahead of the second call.
         node.Produce("METERS", """{"stationId":"S1","value":2}""");
         node.Produce("PARAMS", """{"stationId":"S1","capacity":5}""");
         if (restarts) node.Restart();
         node.Complete("a", "S1", Result("""{"a":2}"""));
 
-        node.Calls.Where(call => call.Module == "b").Select(call => (int)call.Input["value"]!).ShouldBe([2, 1]);
+        node.Calls.Where(call => call.Module == "b").Select(call => (int)call.Input["value"]!).ShouldBe([1, 2]);
     }
 
     [Theory]
