@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Shards;
 
@@ -33,6 +34,9 @@ internal static class TelemetrySimulator
             if (!RunUntilApplied(world, cluster)) return Simulator.Fail(cluster, UnappliedWork(cluster));
             VerifyStationCount(cluster);
             workload.Finish();
+            // A period that has waited for a key closes alone, and the timer closes the later ones.
+            if (!RunUntilApplied(world, cluster)) return Simulator.Fail(cluster, UnappliedWork(cluster));
+            world.Run(world.NowMs + WindowTimer.IdleDelayMs + 1_000);
             if (!Simulator.RunUntilIdle(world, cluster)) return false;
             cluster.Checkers.VerifyDelivery();
             new TelemetryChecker(cluster, workload, cluster.Checkers.Report).Verify();
