@@ -29,6 +29,9 @@ internal sealed class TelemetryChecker(Cluster cluster, TelemetryWorkload worklo
 
     private IEnumerable<DeadLetter> DeadLetters => events.OfType<DeadLettered>().Select(lettered => lettered.DeadLetter);
 
+    public static bool HasClosedAll(SimulatedStore store) => CommittedCall.AllIn(store).Where(call => GridModules.Contains(call.Module))
+        .GroupBy(call => (call.Module, call.Station)).All(station => station.Last().EndMs >= LastMs);
+
     public void Verify()
     {
         // A shard may already run a version without the declaration NOTES when it reads a record of the version before.

@@ -1,5 +1,4 @@
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Shards;
 
@@ -34,9 +33,7 @@ internal static class TelemetrySimulator
             if (!RunUntilApplied(world, cluster)) return Simulator.Fail(cluster, UnappliedWork(cluster));
             VerifyStationCount(cluster);
             workload.Finish();
-            // A period that has waited for a key closes alone, and the timer closes the later ones.
-            if (!RunUntilApplied(world, cluster)) return Simulator.Fail(cluster, UnappliedWork(cluster));
-            world.Run(world.NowMs + WindowTimer.IdleDelayMs + 1_000);
+            RunUntilClosed(world, cluster);
             if (!Simulator.RunUntilIdle(world, cluster)) return false;
             cluster.Checkers.VerifyDelivery();
             new TelemetryChecker(cluster, workload, cluster.Checkers.Report).Verify();
@@ -50,6 +47,14 @@ internal static class TelemetrySimulator
         for (var limitMs = world.NowMs + Simulator.HealingLimitMs; world.NowMs < limitMs; world.Run(world.NowMs + 250))
             if (!cluster.PendingWork.Any() && !UnappliedWork(cluster).Any()) return true;
         return false;
+    }
+
+    // The periods that have waited for a key close one by one, as the timer fires. The limit is below one period, so no later period closes.
+    private static void RunUntilClosed(World world, Cluster cluster)
+    {
+        const long LimitMs = 40_000, StepMs = 2_000;
+        for (var untilMs = world.NowMs + LimitMs; world.NowMs < untilMs; world.Run(world.NowMs + StepMs))
+            if (TelemetryChecker.HasClosedAll(cluster.Store)) return;
     }
 
     private static IEnumerable<string> UnappliedWork(Cluster cluster)

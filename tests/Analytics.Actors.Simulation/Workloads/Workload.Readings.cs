@@ -46,9 +46,10 @@ internal sealed partial class Workload
 
     public static bool HasReadings(ShardSettings settings) => settings.Pipeline.Topics.ContainsKey(Readings);
 
-    private static string Of(string module, string length, string lateness, string? corrected = null)
+    // With the default of 24 hours, no window of a run would become final.
+    private static string Of(string module, string length, string lateness, string corrected = "1ms")
     {
-        var late = corrected is null ? "" : $$""", "late": { "correct": "{{corrected}}" }""";
+        var late = $$""", "late": { "correct": "{{corrected}}" }""";
         var topics = module == Both ? "\"READINGS\", \"METERS\"" : "\"READINGS\"";
         return $$""", "{{module}}": { "topics": [{{topics}}], "requires": "any", "trigger": { "window": "{{length}}", "lateness": "{{lateness}}"{{late}} } }""";
     }
