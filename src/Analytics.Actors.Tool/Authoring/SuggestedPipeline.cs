@@ -75,7 +75,8 @@ internal sealed class SuggestedPipeline
         var parsed = SectionDiff.Parse(text);
         var declared = TopicNames.ToDictionary(
             name => name, name => JsonSerializer.SerializeToNode(SharedSources.Declaration(parsed, name, OcppProtocol.Instance)));
-        var existing = ConfigurationFile.ReadPipeline(text, file).Configuration;
+        // A file that lacks its zone gets it in the same edit.
+        var existing = ConfigurationFile.ReadPipeline(ZoneKey.Set(text, Zone ?? LocalClock.Utc), file).Configuration;
         var readers = existing is null ? [] : suggested.ViewsThatRead(existing, topic);
         var existingNames = Parse($"{{\n{suggested.Text}\n}}")!.ToDictionary(added => added.Key, string? (added) =>
             declared.Where(old => IsSameView(old.Key, added.Value) || JsonNode.DeepEquals(Identity(old), Identity(added)))

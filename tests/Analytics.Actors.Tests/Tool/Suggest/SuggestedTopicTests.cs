@@ -263,7 +263,7 @@ public class SuggestedTopicTests
     {
         var proposed = SuggestedTopic.Of(topic, records, China);
         var name = proposed.Names.Contains(ShippedNames.Orders) ? ShippedNames.Orders : proposed.Names[0];
-        var checkedText = $$"""{ "topics": {{{proposed.Text}} }, "modules": {} }""";
+        var checkedText = $$"""{ "timeZone": "+08:00", "topics": {{{proposed.Text}} }, "modules": {} }""";
         PipelineFiles.Check(checkedText).ExitCode.ShouldBe(0, proposed.Text);
         return (proposed.Text, PipelineFiles.Valid(checkedText).Topics[name], proposed.Inputs.Count);
     }
