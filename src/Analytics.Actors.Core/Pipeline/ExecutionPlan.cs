@@ -46,6 +46,7 @@ internal sealed class ExecutionPlans
     private readonly Dictionary<string, ExecutionPlan> bySource = new(StringComparer.Ordinal);
     private readonly Dictionary<string, ExecutionPlan> byModule;
     private readonly Dictionary<string, ModuleConfiguration[]> coupledTo;
+    private readonly HashSet<(string Module, string Dependency)> sharingRecords = [];
 
     public ExecutionPlans(PipelineConfiguration pipeline)
     {
@@ -119,6 +120,9 @@ internal sealed class ExecutionPlans
     /// <summary>Returns true if the results of a dependency come from a topic that the module reads too.</summary>
     public bool IsCoupled(ModuleConfiguration module, string dependency) => Array.Exists(coupledTo[module.Name], coupled => coupled.Name == dependency);
 
+    /// <summary>True if a record that causes a call of the dependency can also change the module's other input.</summary>
+    public bool SharesRecords(ModuleConfiguration module, string dependency) => sharingRecords.Contains((module.Name, dependency));
+
     /// <summary>Returns the dependencies that share a topic with the module or with another of its dependencies.</summary>
     public ReadOnlySpan<ModuleConfiguration> CoupledTo(ModuleConfiguration module) => coupledTo[module.Name];
 
@@ -141,8 +145,13 @@ internal sealed class ExecutionPlans
             causes[module.Name] = [.. module.Topics.Where(topic => pipeline.Triggers(topic, module)), .. inherited];
             coupled[module.Name] = [.. awaited.Where(dependency => causes[dependency.Name].Overlaps(module.Topics)
                 || awaited.Exists(other => other.Name != dependency.Name && causes[other.Name].Overlaps(causes[dependency.Name])))];
+            var sources = module.Topics.Select(SourceOf).ToHashSet(StringComparer.Ordinal);
+            foreach (var dependency in awaited.Where(dependency => sources.Overlaps(causes[dependency.Name].Select(SourceOf))).Union(coupled[module.Name]))
+                sharingRecords.Add((module.Name, dependency.Name));
         }
 
         return coupled;
+
+        string SourceOf(string topic) => pipeline.Topics[topic].SourceName;
     }
 }

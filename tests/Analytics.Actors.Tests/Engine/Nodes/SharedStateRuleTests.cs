@@ -28,7 +28,8 @@ public class SharedStateRuleTests
         "FieldNameCache.wanted", "Node.Children", "Node.Names", "Node.name", "Node.slot", "OcppPresets.Defaults", "ReadFields.names",
         "SampleLayout.aggregations", "SampleLayout.columns", "SkippedRecords.all", "ValueSchema.Element", "ValueSchema.Kind", "ValueSchema.fields",
         "TopicGroups.bySource", "TopicGroups.groups", "TopicGroups.ordered", "TopicGroups.ranks", "ExecutionPlans.byModule",
-        "ExecutionPlans.coupledTo", "ChargerTable.byId", "ChargerTable.successors", "Exclusions.periods",
+        "ExecutionPlans.coupledTo", "ExecutionPlans.sharingRecords",
+        "ChargerTable.byId", "ChargerTable.successors", "Exclusions.periods",
     ];
 
     // Caches that one write replaces with an immutable value. Readers read them once, and the value of any thread is valid.

@@ -88,6 +88,30 @@ public class DefaultResultTests
     }
 
     [Fact]
+    public void A_coalesced_call_keeps_the_result_that_has_requested_it()
+    {
+        var node = new CoreNode(With(""" "a": { "topics": ["METERS"] }, "b": { "topics": [], "dependsOn": ["a"], "coalesce": "latest" } """)).Hold("a");
+        foreach (var value in (int[])[1, 2]) node.Produce(Meters, Values(value, "S1"));
+        node.Complete("a", "S1", Result("""{"a":1}"""));
+        node.Complete("a", "S1", Nothing);
+        node.Calls.Where(call => call.Module == "b").Select(call => (int)call.Input["a"]!).ShouldBe([1]);
+    }
+
+    [Fact]
+    public void Records_of_one_writer_are_deduplicated_for_each_partition()
+    {
+        var node = new CoreNode(OneModule(), new CoreNodeOptions { PartitionCounts = new Dictionary<string, int> { [Meters] = 2 } });
+        foreach (var (partition, sequence) in ((int, int)[])[(0, 5), (1, 1), (1, 1)])
+        {
+            var origin = new Origin("5eed5eed5eed", new ShardId(0), partition, sequence).ToString();
+            node.Append(new TopicPartition(Meters, partition), null, Encoding.UTF8.GetBytes(Values(sequence, "S1")), origin, node.NowMs);
+            node.Run();
+        }
+
+        node.Calls.Select(call => (int)call.Input["value"]!).ShouldBe([5, 1]);
+    }
+
+    [Fact]
     public void A_forgotten_station_has_no_failed_dependency()
     {
         var node = Invoicing().Module("cost", _ => Error("away"));
