@@ -109,7 +109,7 @@ public class MelbourneTests
         var windowDays = source.Record.Topic == Price ? source.Day - 1 : source.Day;
         foreach (var (station, result) in upload.Stations)
         {
-            var expected = oracle.Evaluation(station["mel-".Length..], windowDays, source.Day);
+            var expected = oracle.Evaluation(station["mel-".Length..], windowDays);
             var where = $"{upload.BatchId}, {station}, day {source.Day}";
             result.GetProperty("energyKwh").GetDouble().ShouldBe(expected.EnergyKwh, 1e-5, where);
             result.GetProperty("averagePowerKw").GetDouble().ShouldBe(expected.AveragePowerKw, 1e-5, where);
@@ -129,9 +129,10 @@ public class MelbourneTests
         {
             var id = station["mel-".Length..];
             var window = oracle.Window(id, day);
+            var measured = window.OutputPowerPerStationAvg.Select((kw, hour) => hour < 168 - (24 * day) ? "null" : kw);
             var input = JsonInput.Of($$"""
                 {"gridCapacity": {{JsonSerializer.Serialize(capacities[id])}},
-                 "sendTime": {{JsonSerializer.Serialize(window.SendTime)}}, "outputPowerPerStationAvg": [{{string.Join(',', window.OutputPowerPerStationAvg)}}],
+                 "sendTime": {{JsonSerializer.Serialize(window.SendTime)}}, "outputPowerPerStationAvg": [{{string.Join(',', measured)}}],
                  "date": {{JsonSerializer.Serialize(calendar.Select(date => date.Date))}},
                  "isHoliday": {{JsonSerializer.Serialize(calendar.Select(date => date.IsHoliday ? 1 : 0))}},
                  "isWeekend": {{JsonSerializer.Serialize(calendar.Select(date => date.IsWeekend ? 1 : 0))}}}

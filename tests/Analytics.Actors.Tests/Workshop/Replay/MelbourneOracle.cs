@@ -47,11 +47,10 @@ public sealed class MelbourneOracle
     }
 
     /// <summary>
-    /// Returns the expected results of evaluation_model for that window, with the prices in force at its end. The revenue is computed only for stations
-    /// with a constant price on that day, for which the replayed tariff is exact.
+    /// Returns the expected results of evaluation_model for that window. The revenue is computed only if the station's price is constant within each
+    /// of its days, for which the replayed tariffs are exact.
     /// </summary>
-    /// <param name="priceDays">The day on which the prices in force were published, or null for the same midnight.</param>
-    public ExpectedEvaluation Evaluation(string station, int days, int? priceDays = null)
+    public ExpectedEvaluation Evaluation(string station, int days)
     {
         var load = Window(station, days).OutputPowerPerStationAvg.Select(text => double.Parse(text, CultureInfo.InvariantCulture)).ToList();
         double energy = 0, peak = 0;
@@ -61,11 +60,11 @@ public sealed class MelbourneOracle
             peak = Math.Max(peak, kilowatts);
         }
 
-        // At midnight, the new day's prices are published before the grid. After the last day, the last prices remain in force.
-        var day = Math.Min(priceDays ?? days, times.Count / 24 - 1);
-        var prices = price[station].Skip(day * 24).Take(24).Distinct().ToList();
-        double? revenue = prices.Count == 1 ? energy * double.Parse(prices[0], CultureInfo.InvariantCulture) : null;
-        return new ExpectedEvaluation(energy, energy / 168, peak, energy == 0 ? null : peak / (energy / 168), revenue);
+        var hours = Math.Min(168, days * 24);
+        var prices = price[station].GetRange((days * 24) - hours, hours).ConvertAll(text => double.Parse(text, CultureInfo.InvariantCulture));
+        var isExact = prices.Chunk(24).All(day => day.Distinct().Count() == 1);
+        double? revenue = isExact ? load.TakeLast(hours).Zip(prices, (kwh, fee) => kwh * fee).Sum() : null;
+        return new ExpectedEvaluation(energy, energy / hours, peak, energy == 0 ? null : peak / (energy / hours), revenue);
     }
 
     /// <summary>
