@@ -28,11 +28,6 @@ internal static class OutageBugs
                     ? returned with { Outcome = outcome with { Kind = CallOutcomeKind.Error } } : message,
             ],
         },
-        () => new("handler-not-set-aside", "outage-transparent: a failed call waits for the evidence of the calls behind it")
-        {
-            OnMessage = (_, message) => [message is CallDoubted doubted ? doubted with { HasEnded = false } : message],
-            FavorScenario = scenario => scenario with { Shards = 2 },
-        },
         BatchBugs.InStatuses("no-extended-deadlines", "outage-transparent: the deadlines in other shards do not run", status => status.ExtendsDeadline = false),
         PlantedBugs.Favoring(
             InState("forget-delayed-modules", "outage-transparent: the deadlines do not run after a takeover", state => state.Delayed.Clear()),

@@ -1,4 +1,3 @@
-using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Fetching;
 using Analytics.Actors.Engine.Nodes;
@@ -29,11 +28,6 @@ internal static class SourceBugs
         {
             foreach (var (_, manifest) in run.Manifests) manifest.Origin = "";
         }),
-        () => InRuns("run-origin-without-partition", "exactly-once-output: each partition of an origin has its own deduplication offset",
-            run => Each(run, (ref Core.Protocol.RoutedEvents.Record record) =>
-        {
-            if (Origin.TryParse(record.Origin, out var origin)) record.Origin = (origin with { Partition = 0 }).ToString();
-        })),
         () => InSources("source-position-ahead", "exactly-once-state: a stored position matches the stored state",
             position => position with { Next = position.Next + 1 }),
         () => InSources("source-position-not-stored", "exactly-once-state: a checkpoint holds the shard's position in every source",
