@@ -53,7 +53,7 @@ internal sealed class EventTimeChecker(Cluster cluster)
             switch (happened)
             {
                 case EventApplied { IsRemoval: false } applied:
-                    Apply(applied, modules);
+                    Apply(applied, modules, report);
                     break;
                 case DeadLettered { DeadLetter: { Reason.Code: "late-entry" } deadLetter }:
                     Reject(deadLetter, report);
@@ -88,7 +88,7 @@ internal sealed class EventTimeChecker(Cluster cluster)
         }
     }
 
-    private void Apply(EventApplied applied, List<ModuleConfiguration> modules)
+    private void Apply(EventApplied applied, List<ModuleConfiguration> modules, Action<Finding> report)
     {
         foreach (var module in modules.Where(module => module.SpanTopics.Contains(applied.Source.Topic)))
         {
@@ -99,6 +99,9 @@ internal sealed class EventTimeChecker(Cluster cluster)
                 gathered.Entries[entry.Value] = entry;
                 entry.IsExcused = paused.Contains(applied.Station);
                 if (!(gathered.Newest?.TimeMs >= entry.TimeMs)) gathered.Newest = entry;
+                var wasCalled = cluster.Store.Version == 1 && gathered.Calls.ContainsKey(entry.TimeMs - (entry.TimeMs % module.Span!.LengthMs));
+                if (wasCalled && !MayBeLate(applied.Station, applied.Source, entry))
+                    report(new Finding($"{module.Name} of {applied.Station} was called without {entry.Value}, which was sent in time", applied.Station));
             }
         }
     }
@@ -134,9 +137,9 @@ internal sealed class EventTimeChecker(Cluster cluster)
         return saw;
     }
 
-    private bool IsForwarded(DeadLetter deadLetter) =>
-        cluster.Settings.ReaderOf(new TopicPartition(deadLetter.Source.Topic, deadLetter.Source.Partition)) is { } reader
-        && reader.Value != Murmur2.Partition(deadLetter.Station, cluster.Settings.ShardCount);
+    private bool IsForwarded(string station, SourcePartition source) =>
+        cluster.Settings.ReaderOf(new TopicPartition(source.Topic, source.Partition)) is { } reader
+        && reader.Value != Murmur2.Partition(station, cluster.Settings.ShardCount);
 
     // Each dead letter means that one module did not receive the entry.
     private void Reject(DeadLetter deadLetter, Action<Finding> report)
@@ -144,14 +147,15 @@ internal sealed class EventTimeChecker(Cluster cluster)
         var entry = EntriesOf(deadLetter.Source, deadLetter.Offset, deadLetter.Index).Single();
         var key = (deadLetter.Station, entry.Value);
         deadLetters[key] = deadLetters.GetValueOrDefault(key) + 1;
-        // The window may have closed under an earlier version. Also, an entry that another shard forwards may arrive after an outage.
-        if (!cluster.HasExactClocks || IsForwarded(deadLetter)
-            || Enumerable.Range(1, 2).SelectMany(version => Workload.GatheringIn(cluster.Settings.Pipeline, version))
-            .Any(module => module.SpanTopics.Contains(deadLetter.Source.Topic) && IsLate(deadLetter.Station, module, entry)))
-            return;
+        if (MayBeLate(deadLetter.Station, deadLetter.Source, entry)) return;
         report(new Finding($"{entry.Value} of {deadLetter.Station} is a dead letter, and was sent before its window was over: {deadLetter.Reason.Detail}",
             deadLetter.Station));
     }
+
+    // The window may have closed under an earlier version. Also, an entry that another shard forwards may arrive after an outage.
+    private bool MayBeLate(string station, SourcePartition source, Entry entry) => !cluster.HasExactClocks || IsForwarded(station, source)
+        || Enumerable.Range(1, 2).SelectMany(version => Workload.GatheringIn(cluster.Settings.Pipeline, version))
+            .Any(module => module.SpanTopics.Contains(source.Topic) && IsLate(station, module, entry));
 
     // An entry is late if a newer entry, or the time that passed between the newest entry and this one, has closed its window.
     private bool IsLate(string station, ModuleConfiguration module, Entry entry)
