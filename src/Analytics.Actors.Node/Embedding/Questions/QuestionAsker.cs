@@ -1,6 +1,4 @@
 using Akka.Actor;
-using Akka.Cluster.Sharding;
-using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Membership;
 using Analytics.Actors.Node.Membership.Questions;
@@ -16,9 +14,6 @@ internal sealed class QuestionAsker(NodeHost node, TimeProvider time)
     public const int OpenMax = 1_000;
 
     private static readonly TimeSpan FirstRepeat = TimeSpan.FromMilliseconds(100), RepeatIntervalMax = TimeSpan.FromMilliseconds(800);
-    private static readonly TimeSpan LocationTimeout = TimeSpan.FromSeconds(2);
-    // An earlier node drops a question. After the first repeat, the asker therefore looks up the shard's location, and the version of that node.
-    private static readonly Version FirstAnsweringRelease = new(0, 10);
 
     private readonly Lock gate = new();
     private readonly Dictionary<long, TaskCompletionSource<Answer>> open = [];
@@ -53,11 +48,8 @@ internal sealed class QuestionAsker(NodeHost node, TimeProvider time)
         }
     }
 
-    private static StationUnavailableException Unavailable(Question question, string reason, bool isOverloaded = false) =>
+    private static StationUnavailableException Unavailable(Question question, string reason, bool isOverloaded) =>
         new($"Cannot ask station {question.Station}. {reason}") { IsOverloaded = isOverloaded };
-
-    // Releases before 0.6 have versions such as 0.1.0-alpha.0.599.
-    private static bool CannotAnswer(NodeEntry entry) => Version.TryParse(entry.Version.Split('-')[0], out var version) && version < FirstAnsweringRelease;
 
     private Task<Answer> Open(Question question)
     {
@@ -71,13 +63,8 @@ internal sealed class QuestionAsker(NodeHost node, TimeProvider time)
             }
         }
 
-        throw Refuse(question, $"This application already waits for {OpenMax} answers. Ask fewer stations at a time.", isOverloaded: true);
-    }
-
-    private StationUnavailableException Refuse(Question question, string reason, bool isOverloaded = false)
-    {
-        node.Context.Observer.Metrics.Questions.Refused(isOverloaded);
-        return Unavailable(question, reason, isOverloaded);
+        node.Context.Observer.Metrics.Questions.Refused(isOverloaded: true);
+        throw Unavailable(question, $"This application already waits for {OpenMax} answers. Ask fewer stations at a time.", isOverloaded: true);
     }
 
     private async Task<Answer> RepeatAsync(Question question, Task<Answer> answering, CancellationToken cancellation)
@@ -89,26 +76,6 @@ internal sealed class QuestionAsker(NodeHost node, TimeProvider time)
             Task waiting = answering.WaitAsync(interval, time, cancellation);
             await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (answering.IsCompleted) return await answering.ConfigureAwait(false);
-            if (await FindOldOwnerAsync(question.Shard, cancellation).ConfigureAwait(false) is { } old)
-                throw Refuse(question, $"It runs on node {old.Node}, whose version {old.Version} answers no questions. Upgrade that node.");
-        }
-    }
-
-    // Returns the node that runs the shard if its release drops questions.
-    private async Task<NodeEntry?> FindOldOwnerAsync(int shard, CancellationToken cancellation)
-    {
-        var oldNodes = node.Connections!.Registrar.Rows.Where(row => row.IsAlive).Select(row => row.Entry)
-            .Where(entry => entry.Member.Address.Length > 0 && CannotAnswer(entry)).ToList();
-        if (oldNodes.Count == 0 || CurrentPort() is not { } asked) return null;
-        try
-        {
-            var query = new GetEntityLocation(ShardIdExtractor.IdOf(shard), LocationTimeout);
-            var location = await asked.Ask<EntityLocation>(query, LocationTimeout, cancellation).ConfigureAwait(false);
-            return oldNodes.Find(entry => ClusterSystem.AddressOf(entry.Member.Address) == location.ShardRegion);
-        }
-        catch (AskTimeoutException)
-        {
-            return null;
         }
     }
 

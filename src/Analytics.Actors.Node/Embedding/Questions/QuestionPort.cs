@@ -1,6 +1,5 @@
 using Akka;
 using Akka.Actor;
-using Akka.Cluster.Sharding;
 using Analytics.Actors.Node.Membership;
 using Analytics.Actors.Node.Membership.Questions;
 
@@ -19,7 +18,6 @@ internal sealed class QuestionPort : ReceiveActor
             StopOnShutdown(system.Actors, proxy);
         });
         Receive<Question>(question => proxy.Tell(question, Self));
-        Receive<GetEntityLocation>(query => proxy.Forward(query));
         Receive(deliver);
     }
 
