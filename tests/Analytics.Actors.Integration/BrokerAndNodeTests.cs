@@ -195,8 +195,10 @@ public class BrokerAndNodeTests
     private static string PriceJson(IEnumerable<string> stations)
     {
         var kinds = string.Join(',', Enumerable.Range(1, 48).Select(position => $"\"feeNo{position}\":\"02\""));
+        var start = NodeProcesses.LocalHour(DateTimeOffset.UtcNow.AddDays(-8));
         return "{\"fee\":[" + string.Join(',', stations.Select(station => string.Create(
-            CultureInfo.InvariantCulture, $$"""{"stationId":"{{station}}","flatElectricFee":{{FeePerKwh}},"flatServerFee":0,{{kinds}}}"""))) + "]}";
+            CultureInfo.InvariantCulture,
+            $$"""{"stationId":"{{station}}","startTime":"{{start}}","flatElectricFee":{{FeePerKwh}},"flatServerFee":0,{{kinds}}}"""))) + "]}";
     }
 
     /// <summary>A sent record, and the events that the shards must have applied from it.</summary>

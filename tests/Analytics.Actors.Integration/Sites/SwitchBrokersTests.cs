@@ -199,7 +199,7 @@ public sealed class SwitchBrokersTests(TwoKafkas kafka)
 
         var earlier = job.Start("b", job.Configure(kafka.B.Bootstrap), Releases.Programs[^1]).Process;
         (await earlier.ExitAsync(Waiting.Timeout)).ShouldNotBe(0);
-        (earlier.Output + earlier.Errors).ShouldContain("switched brokers");
+        (earlier.Output + earlier.Errors).ShouldContain("supports versions up to");
         job.Start("b", job.Configure(kafka.B.Bootstrap));
         await job.ExpectAsync(1, 6, kafka.A, kafka.B);
     }
