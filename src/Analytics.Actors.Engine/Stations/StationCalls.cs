@@ -610,8 +610,8 @@ internal struct StationCalls
             trigger.IsRequested |= isSameCause && isNew && context.Pipeline.Triggers(output.Name, reader);
             var needsThisResult = isSameCause || context.Pipeline.Plans.IsCoupled(reader, finished.Module);
             // A coalesced call that an earlier result has requested keeps that result, unless its input has data of the later record.
-            var isLatestValid = !needsThisResult || (failure is null && !context.Pipeline.Plans.SharesRecords(reader, finished.Module));
-            Inputs.PinOutput(station, trigger, output.Name, isNew || isLatestValid, nowMs);
+            var isLatestValid = isNew || !needsThisResult || (failure is null && !context.Pipeline.Plans.SharesRecords(reader, finished.Module));
+            Inputs.PinOutput(station, trigger, output.Name, isLatestValid, nowMs);
             trigger.IsInputSaved = false;
             if (isNew || failure is not null) FailedCalls.SetDependency(trigger, output.Name, needsThisResult ? failure : null);
             if (isSameCause && trigger.Batches.Count == 0 && reader.Batch.Kind == BatchKind.Record && BatchAfter(output, finished, alone) is { } batch)
