@@ -64,7 +64,7 @@ internal sealed class SoakProject : IDisposable
                 state["calls"] = state.get("calls", 0) + 1
                 return {"calls": state["calls"], "version": {{version}}}
             """);
-        string[] options = version % RehearsedEvery == 0 ? [] : ["--no-rehearsal"];
+        string[] options = version % RehearsedEvery == 0 ? ["--yes"] : ["--no-rehearsal"];
         using var command = AnalyticsProcess.Start(folder.Path, ["modules", "deploy", "--wait", "0", "--address", $"{await through.ApiAsync()}", .. options]);
         await command.ExitAsync(Waiting.Timeout);
         command.Output.ShouldContain("Loaded on 3 of 3 nodes", customMessage: command.State());
