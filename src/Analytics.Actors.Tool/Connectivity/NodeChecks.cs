@@ -18,7 +18,7 @@ internal static class NodeChecks
         var id = CheckId(options, running.FirstOrDefault(row => row.Entry.Node == options.NodeId)?.Entry);
         if (running.Count == 0) return [id, CheckLine.Ok("nodes", "No node is running.")];
         var apis = Task.WhenAll(others.Where(other => other.Address.Length > 0).Select(other => CheckApiAsync(other, cancellation)));
-        var members = await PeerCheck.ProbeAsync(JoinRule.MustReach(running, options.NodeId), PortProbe.WithoutIdentity().RunAsync, cancellation)
+        var members = await PeerCheck.ProbeAsync(JoinRule.MustReach(running, options.NodeId), PortProbe.WithoutIdentity().RunPatientlyAsync, cancellation)
             .ConfigureAwait(false);
         var clocks = others.Where(other => other.Report.ClockAheadSeconds != 0)
             .Select(other => CheckLine.Warning($"clock {other.Node}", ClockSkew.Describe(other.Node, other.Report.ClockAheadSeconds)));

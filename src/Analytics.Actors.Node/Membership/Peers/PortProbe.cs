@@ -17,6 +17,8 @@ internal sealed class PortProbe(NodeTls tls)
     // More than a jumbo frame, and less than a socket's buffer, so that both sides can write before they read.
     private const int ExchangedBytes = 10_000;
 
+    private const int PatientAttempts = 3;
+
     private static readonly PortStatus TimedOut = new(PortState.Silent, $"the connection timed out after {Limit.TotalSeconds:0} s");
 
     private static readonly PortStatus OtherProcess =
@@ -33,6 +35,18 @@ internal sealed class PortProbe(NodeTls tls)
         var bytes = new byte[ExchangedBytes];
         await stream.WriteAsync(bytes, cancellation).ConfigureAwait(false);
         await stream.ReadExactlyAsync(bytes, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Repeats the probe of a silent port, for a caller whose verdict is final. On a busy machine, the first TLS handshake of a process can exceed the
+    /// time limit.
+    /// </summary>
+    public async Task<PortStatus> RunPatientlyAsync(MemberEntry peer, CancellationToken cancellation)
+    {
+        var status = await RunAsync(peer, cancellation).ConfigureAwait(false);
+        for (var attempt = 1; attempt < PatientAttempts && status.State == PortState.Silent; attempt++)
+            status = await RunAsync(peer, cancellation).ConfigureAwait(false);
+        return status;
     }
 
     /// <inheritdoc cref="ProbePort"/>

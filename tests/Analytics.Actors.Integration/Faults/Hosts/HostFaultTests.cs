@@ -56,7 +56,8 @@ public class HostFaultTests(HostServers servers) : IClassFixture<HostServers>
     {
         await using var run = new HostRun(servers);
         await run.StartAsync(1);
-        (await run.Cluster.RunAsync("node-2", ["config", "check", "--connect"])).ExitCode.ShouldBe(0);
+        var healthy = await run.Cluster.RunAsync("node-2", ["config", "check", "--connect"]);
+        healthy.ExitCode.ShouldBe(0, healthy.Output);
 
         // The bootstrap address works, but the broker's name points to a host that drops all packets.
         run.Network.SetName(HostRun.Broker, run.Network.Address(HostRun.Spare));

@@ -80,6 +80,26 @@ public class NodeTransportTests
     }
 
     [Fact]
+    [Trait("Tier", "Gate")]
+    public async Task A_patient_probe_finds_a_process_that_was_too_busy_for_the_first_handshake()
+    {
+        using var certificate = NodeCertificate.Create("busy");
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        var entry = MemberEntry.None with
+        {
+            Address = $"akka.tcp://analytics@{listener.LocalEndpoint}#1", Certificate = NodeCertificate.Fingerprint(certificate),
+        };
+        var probing = PortProbe.WithoutIdentity().RunPatientlyAsync(entry, default);
+
+        using var ignored = await listener.AcceptSocketAsync();
+        using var served = await listener.AcceptSocketAsync().WaitAsync(Waiting.Timeout);
+        await new NodeTls(certificate, (_, _) => Task.FromResult(false)).AcceptAsync(served, default);
+
+        (await probing).ShouldBe(PortStatus.Open);
+    }
+
+    [Fact]
     public async Task A_request_for_an_unknown_protocol_is_declined_without_harm()
     {
         using var certificate = NodeCertificate.Create("two");
