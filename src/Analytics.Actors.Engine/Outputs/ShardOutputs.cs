@@ -117,6 +117,10 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     /// <summary>True if outcomes for a batch of another shard wait for the next checkpoint.</summary>
     public bool HasQueuedOutcomes(string module, string batchId) => outcomes.Contains(module, batchId);
 
+    /// <summary>Returns the station events for a shard that wait for the next checkpoint.</summary>
+    public IEnumerable<RecordEvents> QueuedEventsFor(int to) =>
+        forwarded.Where(channel => channel.Key.Partition == to).SelectMany(channel => channel.Value);
+
     /// <summary>True if a channel has events whose effects the receiving shard has not yet committed.</summary>
     public bool HasEventsFor(int to, string channel) =>
         new TopicPartition(channel, to) is var destination && (forwarded.ContainsKey(destination) || Outbox.HasEntriesFor(destination));

@@ -25,7 +25,7 @@ internal sealed class OutcomeStatuses(
     // A batch that was opened this long after the last work on a backlog still belongs to it.
     private const long BacklogEndMs = 1_000;
 
-    // More unacknowledged messages than this are not searched for the outcomes of a batch.
+    // More unacknowledged messages than this are not searched for the outcomes or the events of a batch.
     private const int SearchedBytesMax = 1024 * 1024;
 
     /// <summary>False while the shard does not know all its pending calls, or leaves them to the next owner.</summary>
@@ -37,17 +37,20 @@ internal sealed class OutcomeStatuses(
     // The calls behind code that never returns can fill the shard for good.
     private bool IsBlocked => backlog.IsWorkNearLimit && calls.Stuck.Any();
 
+    private OutcomeDelay DelayForInput => IsBlocked ? OutcomeDelay.Stalled : OutcomeDelay.Input;
+
     /// <summary>Returns the response to each request, in order.</summary>
     public List<OutcomeStatus> Find(IReadOnlyList<(int From, OutcomeStatusRequest Request)> requests, long nowMs)
     {
         var searched = requests.Select(asked => asked.Request).Where(request => !IsUnread(request, nowMs));
         var pending = FindPending(searched.Select(KeyOf), nowMs);
         Dictionary<int, HashSet<BatchKey>?> unacknowledged = [];
+        Lazy<HashSet<BatchKey>?> relayed = new(FindRelayed, isThreadSafe: false);
         List<OutcomeStatus> statuses = [];
         foreach (var (from, request) in requests)
         {
             var wait = pending.TryGetValue(KeyOf(request), out var found)
-                ? Explain(request, found, from, unacknowledged, nowMs)
+                ? Explain(request, found, from, unacknowledged, relayed, nowMs)
                 : new CallWait(OutcomeDelay.Unread, 0, request.Module);
             statuses.Add(new OutcomeStatus
             {
@@ -91,6 +94,9 @@ internal sealed class OutcomeStatuses(
 
     private static BatchKey KeyOf(OutcomeStatusRequest request) => new(request.Module, request.BatchId);
 
+    /// <param name="found">The batches in some messages, or null if the messages were too many to search.</param>
+    private static bool MayContain(HashSet<BatchKey>? found, OutcomeStatusRequest request) => found is null || found.Contains(KeyOf(request));
+
     private ModuleConfiguration? ModuleOf(OutcomeStatusRequest request) => settings.Pipeline.Modules.GetValueOrDefault(request.Module);
 
     // In a burst, the faster shards keep asking about records that this shard has not read. These requests need no search, but still mark their record
@@ -103,13 +109,16 @@ internal sealed class OutcomeStatuses(
     }
 
     // A response on which the batch may end must account for every outcome, and not only for the pending calls.
-    private CallWait Explain(OutcomeStatusRequest request, PendingOutcomes pending, int from, Dictionary<int, HashSet<BatchKey>?> unacknowledged, long nowMs)
+    private CallWait Explain(
+        OutcomeStatusRequest request, PendingOutcomes pending, int from, Dictionary<int, HashSet<BatchKey>?> unacknowledged,
+        Lazy<HashSet<BatchKey>?> relayed, long nowMs)
     {
         var coversAllOutcomes = pending.Count >= request.Outstanding;
         var keepsBatchWaiting = pending.Count > 0 && pending.Wait.OwnMs < BatchEndRule.StragglerMinMs;
         if (coversAllOutcomes || keepsBatchWaiting) return pending.Wait;
 
         var delay = IsSending(request, from, unacknowledged) ? OutcomeDelay.Sending : DelayOfRecords(request, nowMs);
+        if (delay == OutcomeDelay.Skipped && MayContain(relayed.Value, request)) delay = DelayForInput;
         var awaitsOnlyCalls = delay == OutcomeDelay.Skipped && pending.Count > 0;
         return awaitsOnlyCalls ? pending.Wait : new CallWait(delay, 0, request.Module);
     }
@@ -119,8 +128,7 @@ internal sealed class OutcomeStatuses(
     {
         if (HasQueuedOutcomes(request)) return true;
         if (!unacknowledged.ContainsKey(to)) unacknowledged.Add(to, UnacknowledgedBy(to));
-        // Messages that are too many to search may hold the outcomes.
-        return unacknowledged[to] is not { } sent || sent.Contains(KeyOf(request));
+        return MayContain(unacknowledged[to], request);
     }
 
     private bool ExtendsDeadline(OutcomeStatusRequest request, in CallWait wait, long nowMs)
@@ -137,7 +145,7 @@ internal sealed class OutcomeStatuses(
         Dictionary<BatchKey, PendingOutcomes> found = [];
         foreach (var key in keys) found[key] = default;
         if (found.Count == 0) return found;
-        var forInput = IsBlocked ? OutcomeDelay.Stalled : OutcomeDelay.Input;
+        var forInput = DelayForInput;
         foreach (var (station, trigger) in calls.OfStations)
         {
             CallWait? wait = null;
@@ -193,10 +201,26 @@ internal sealed class OutcomeStatuses(
     // Returns the batches with outcomes that a shard has not acknowledged, or null if there are too many to search.
     private HashSet<BatchKey>? UnacknowledgedBy(int shard)
     {
-        var entries = outputs.Outbox.PendingFor(to => to.Partition == shard && to.Topic.StartsWith(MessageChannel.Batches, StringComparison.Ordinal));
-        if (entries.Sum(entry => (long)entry.Value.Length) > SearchedBytesMax) return null;
+        if (SearchableEntries(MessageChannel.Batches, shard) is not { } entries) return null;
         return [.. entries.SelectMany(entry => WireMessages.Read(BatchEnvelope.Parser, entry.Value, out _)?.Outcomes ?? [])
             .Select(outcome => new BatchKey(outcome.Module, outcome.BatchId))];
+    }
+
+    // A source that feeds a lookup is read ahead of the stations, so the shard has passed records whose events still wait in its channel to itself.
+    // Returns the batches of those events, or null if there are too many to search.
+    private HashSet<BatchKey>? FindRelayed()
+    {
+        var shard = outputs.Shard.Value;
+        if (SearchableEntries(MessageChannel.Events, shard) is not { } entries) return null;
+        var packed = entries.SelectMany(entry => WireMessages.Read(EventsEnvelope.Parser, entry.Value, out _)?.Records ?? []);
+        return [.. packed.Concat(outputs.QueuedEventsFor(shard)).SelectMany(record => record.Batches)
+            .Select(batch => new BatchKey(batch.Module, batch.BatchId))];
+    }
+
+    private IEnumerable<OutboxEntry>? SearchableEntries(string channelPrefix, int shard)
+    {
+        var entries = outputs.Outbox.PendingFor(to => to.Partition == shard && to.Topic.StartsWith(channelPrefix, StringComparison.Ordinal));
+        return entries.Sum(entry => (long)entry.Value.Length) > SearchedBytesMax ? null : entries;
     }
 
     private OutcomeDelay DelayOfRecords(OutcomeStatusRequest request, long nowMs)

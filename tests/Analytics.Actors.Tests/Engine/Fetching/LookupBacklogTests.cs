@@ -131,6 +131,30 @@ public sealed class LookupBacklogTests
         node.Core.Running.ShouldAllBe(shard => shard.Outputs.Channels.Retired.Count == 0);
     }
 
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(3, false)]
+    [InlineData(3, true)]
+    public void A_batch_waits_for_the_items_that_were_read_ahead_of_their_stations(int shards, bool removesLookup)
+    {
+        var options = new CoreNodeOptions { Shards = shards, RunLengthMax = 10, Adjust = settings => settings with { CallsMax = 5 } };
+        var node = Stopped(WithLists(Joined(""" "sites": { "entries": { "S1": "X" } } """, "sites")), options).Hold("m");
+        node.WriteHours();
+        node.Restart();
+        node.AdvanceWithEnds(3_000);
+        if (removesLookup) node.Restart(PipelineFiles.Valid(WithLists(Joined(""))));
+        node.AdvanceWithEnds(15_000);
+        node.Module("m", _ => CoreNode.Result("""{"ok":1}""")).Restart();
+        node.AdvanceWithEnds(10_000);
+
+        node.DeadLetters.ShouldBeEmpty();
+        node.Events.OfType<BatchTimedOut>().ShouldBeEmpty();
+        node.Uploads("m").Count.ShouldBe(36);
+
+        static string WithLists(string pipeline) =>
+            pipeline.Replace("\"fields\": [\"hour\"]", "\"envelope\": [\"list\", \"object\"], \"fields\": [\"hour\"]", StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_late_item_does_not_overtake_the_forwarded_items_of_its_station()
     {
