@@ -91,6 +91,7 @@ internal sealed class TariffHistory
             isChanged = true;
         }
 
+        CoverFirstPeriod(grid);
         var windowStart = grid.Starts.Span[0];
         var superseded = tariffs.FindLastIndex(tariff => tariff.From <= windowStart);
         if (superseded <= 0) return;
@@ -98,6 +99,20 @@ internal sealed class TariffHistory
         isChanged = true;
 
         DateTime Local(DateTime time) => time.Kind == DateTimeKind.Utc ? DateTime.SpecifyKind(time + utcOffset, DateTimeKind.Unspecified) : time;
+    }
+
+    // A tariff that arrives with a station's first measurement has replaced no other one. This includes a tariff without a timestamp, which takes
+    // the time of that measurement's record.
+    private void CoverFirstPeriod(StationGrid grid)
+    {
+        if (tariffs is not [var tariff]) return;
+        var period = grid.AverageKw.AsSpan().IndexOfAnyExcept(double.NaN);
+        var isOnlyMeasurement = period >= 0 && period == grid.AverageKw.AsSpan().LastIndexOfAnyExcept(double.NaN);
+        if (!isOnlyMeasurement || DateOf(tariff.StartTime) is not null) return;
+        var start = grid.Starts.Span[period];
+        if (tariff.From <= start || (tariff.From - start).TotalHours > grid.PeriodHours) return;
+        tariffs[0] = tariff with { From = start };
+        isChanged = true;
     }
 
     private sealed record Saved(List<DatedTariff>? Tariffs);

@@ -39,6 +39,16 @@ public sealed class ShippedHistoryTests
         (result.GetProperty("revenue").GetDouble(), result.GetProperty("pricedEnergyShare").GetDouble()).ShouldBe((100, 0.2));
     }
 
+    [Theory]
+    [InlineData(1, "00:00", 500)]
+    [InlineData(1, "2025-11-04 01:00:00", 450)]
+    [InlineData(2, "00:00", 400)]
+    public async Task The_first_hour_of_a_station_takes_an_undated_tariff_that_has_arrived_by_its_end(int sentHour, string start, double revenue)
+    {
+        var run = await RunAsync(Enumerable.Range(0, 10), Tariff(sentHour, start, 0.5));
+        run.ResultsOf("evaluation_model")[^1].GetProperty("revenue").GetDouble().ShouldBe(revenue, 0.1);
+    }
+
     [Fact]
     public async Task Filled_hours_are_no_measurements()
     {
