@@ -110,7 +110,9 @@ internal sealed class TariffHistory
         var isOnlyMeasurement = period >= 0 && period == grid.AverageKw.AsSpan().LastIndexOfAnyExcept(double.NaN);
         if (!isOnlyMeasurement || DateOf(tariff.StartTime) is not null) return;
         var start = grid.Starts.Span[period];
-        if (tariff.From <= start || (tariff.From - start).TotalHours > grid.PeriodHours) return;
+        // The record of a period arrives during the next one.
+        var hasArrivedWithPeriod = tariff.From > start && (tariff.From - start).TotalHours < 2 * grid.PeriodHours;
+        if (!hasArrivedWithPeriod) return;
         tariffs[0] = tariff with { From = start };
         isChanged = true;
     }

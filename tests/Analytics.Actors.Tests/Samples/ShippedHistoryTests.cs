@@ -41,9 +41,10 @@ public sealed class ShippedHistoryTests
 
     [Theory]
     [InlineData(1, "00:00", 500)]
+    [InlineData(1.1, "00:00", 500)]
     [InlineData(1, "2025-11-04 01:00:00", 450)]
     [InlineData(2, "00:00", 400)]
-    public async Task The_first_hour_of_a_station_takes_an_undated_tariff_that_has_arrived_by_its_end(int sentHour, string start, double revenue)
+    public async Task The_first_hour_of_a_station_takes_an_undated_tariff_that_arrives_with_it(double sentHour, string start, double revenue)
     {
         var run = await RunAsync(Enumerable.Range(0, 10), Tariff(sentHour, start, 0.5));
         run.ResultsOf("evaluation_model")[^1].GetProperty("revenue").GetDouble().ShouldBe(revenue, 0.1);
@@ -63,7 +64,7 @@ public sealed class ShippedHistoryTests
         JsonElement Last(string module, string name) => run.ResultsOf(module)[^1].GetProperty(name);
     }
 
-    private static (int Hour, string Topic, object Value) Tariff(int hour, string? start, double fee)
+    private static (double Hour, string Topic, object Value) Tariff(double hour, string? start, double fee)
     {
         var tariff = Enumerable.Range(1, 48).ToDictionary(position => $"feeNo{position}", object (_) => "02");
         (tariff["stationId"], tariff["sendTime"], tariff["flatElectricFee"], tariff["flatServerFee"]) = ("S1", Local(hour), fee - 0.125, 0.125);
@@ -71,15 +72,15 @@ public sealed class ShippedHistoryTests
         return (hour, "SCHEDULE-CAR-PRICE", new { fee = new[] { tariff } });
     }
 
-    private static string Local(int hour) => Day.AddHours(hour).ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
+    private static string Local(double hour) => Day.AddHours(hour).ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
 
-    private static Task<PipelineRun> RunAsync(IEnumerable<int> hours, params (int Hour, string Topic, object Value)[] tariffs)
+    private static Task<PipelineRun> RunAsync(IEnumerable<int> hours, params (double Hour, string Topic, object Value)[] tariffs)
     {
-        var rows = hours.Select(hour => (Hour: hour + 1, Topic: "SCHEDULE-STATION-REALTIME-DATA", Value: (object)JsonElement.Parse($$$"""
+        var rows = hours.Select(hour => (Hour: hour + 1.0, Topic: "SCHEDULE-STATION-REALTIME-DATA", Value: (object)JsonElement.Parse($$$"""
             {"realTimeData": [{"stationId": "S1", "sendTime": "{{{Local(hour)}}}", "outputPowerPerStationAvg": 100,
              "gunPower": {"gunNo": ["01"], "outputPowerPerGunAvg": [100], "outputPowerPerGunMax": [100]}}]}
             """)));
-        (int Hour, string Topic, object Value) parameters = (0, "SCHEDULE-STATION-PARAM", JsonElement.Parse("""[{"stationId": "S1"}]"""));
+        (double Hour, string Topic, object Value) parameters = (0, "SCHEDULE-STATION-PARAM", JsonElement.Parse("""[{"stationId": "S1"}]"""));
         var lines = rows.Prepend(parameters).Concat(tariffs).OrderBy(record => record.Hour).Select(record =>
             JsonSerializer.Serialize(new { topic = record.Topic, timestamp = Day.AddHours(record.Hour).ToUnixTimeMilliseconds(), value = record.Value }));
         return PipelineRun.OfAsync(PipelineFiles.Default, string.Join('\n', lines), new EvaluationModel(new EvaluationSettings()), new LoadPrediction());
