@@ -35,9 +35,17 @@ internal static class TimestampSimulator
             cluster.Heal();
             if (!Simulator.RunUntilIdle(world, cluster)) return false;
             cluster.Checkers.VerifyDelivery();
+            VerifyNoRecordWasGivenUp(cluster);
             foreach (var finding in Compare(RunLive(seed, scenario, bug, workload), backlog, workload)) cluster.Checkers.Report(finding);
             return true;
         });
+    }
+
+    private static void VerifyNoRecordWasGivenUp(Cluster cluster)
+    {
+        var ended = cluster.Store.Timeline.OfType<Committed>().SelectMany(entry => entry.Events).OfType<BatchTimedOut>();
+        foreach (var batch in ended.Where(batch => batch.Cause == SplitCause.SkippedRecord))
+            cluster.Checkers.Report(new Finding($"batch {batch.BatchId} of {batch.Module} gave up a record that no shard has skipped", batch.Station));
     }
 
     private static void ApplyDuringBacklog(Cluster cluster, long calls) => cluster.Modules.Called += _ =>

@@ -25,7 +25,7 @@ internal sealed class OutcomeStatuses(
     // A batch that was opened this long after the last work on a backlog still belongs to it.
     private const long BacklogEndMs = 1_000;
 
-    // More unacknowledged messages than this are not searched for the outcomes or the events of a batch.
+    // More unacknowledged messages than this are not searched for the outcomes of a batch.
     private const int SearchedBytesMax = 1024 * 1024;
 
     /// <summary>False while the shard does not know all its pending calls, or leaves them to the next owner.</summary>
@@ -45,7 +45,7 @@ internal sealed class OutcomeStatuses(
         var searched = requests.Select(asked => asked.Request).Where(request => !IsUnread(request, nowMs));
         var pending = FindPending(searched.Select(KeyOf), nowMs);
         Dictionary<int, HashSet<BatchKey>?> unacknowledged = [];
-        Lazy<HashSet<BatchKey>?> relayed = new(FindRelayed, isThreadSafe: false);
+        using var relayed = new RelayedEvents(outputs);
         List<OutcomeStatus> statuses = [];
         foreach (var (from, request) in requests)
         {
@@ -94,9 +94,6 @@ internal sealed class OutcomeStatuses(
 
     private static BatchKey KeyOf(OutcomeStatusRequest request) => new(request.Module, request.BatchId);
 
-    /// <param name="found">The batches in some messages, or null if the messages were too many to search.</param>
-    private static bool MayContain(HashSet<BatchKey>? found, OutcomeStatusRequest request) => found is null || found.Contains(KeyOf(request));
-
     private ModuleConfiguration? ModuleOf(OutcomeStatusRequest request) => settings.Pipeline.Modules.GetValueOrDefault(request.Module);
 
     // In a burst, the faster shards keep asking about records that this shard has not read. These requests need no search, but still mark their record
@@ -110,15 +107,14 @@ internal sealed class OutcomeStatuses(
 
     // A response on which the batch may end must account for every outcome, and not only for the pending calls.
     private CallWait Explain(
-        OutcomeStatusRequest request, PendingOutcomes pending, int from, Dictionary<int, HashSet<BatchKey>?> unacknowledged,
-        Lazy<HashSet<BatchKey>?> relayed, long nowMs)
+        OutcomeStatusRequest request, PendingOutcomes pending, int from, Dictionary<int, HashSet<BatchKey>?> unacknowledged, RelayedEvents relayed, long nowMs)
     {
         var coversAllOutcomes = pending.Count >= request.Outstanding;
         var keepsBatchWaiting = pending.Count > 0 && pending.Wait.OwnMs < BatchEndRule.StragglerMinMs;
         if (coversAllOutcomes || keepsBatchWaiting) return pending.Wait;
 
         var delay = IsSending(request, from, unacknowledged) ? OutcomeDelay.Sending : DelayOfRecords(request, nowMs);
-        if (delay == OutcomeDelay.Skipped && MayContain(relayed.Value, request)) delay = DelayForInput;
+        if (IsRelaying(request, delay, relayed)) delay = DelayForInput;
         var awaitsOnlyCalls = delay == OutcomeDelay.Skipped && pending.Count > 0;
         return awaitsOnlyCalls ? pending.Wait : new CallWait(delay, 0, request.Module);
     }
@@ -128,8 +124,14 @@ internal sealed class OutcomeStatuses(
     {
         if (HasQueuedOutcomes(request)) return true;
         if (!unacknowledged.ContainsKey(to)) unacknowledged.Add(to, UnacknowledgedBy(to));
-        return MayContain(unacknowledged[to], request);
+        // Messages that are too many to search may hold the outcomes.
+        return unacknowledged[to] is not { } sent || sent.Contains(KeyOf(request));
     }
+
+    // The batch of a keyed topic does not know the offsets that other shards have read.
+    private bool IsRelaying(OutcomeStatusRequest request, OutcomeDelay delay, RelayedEvents relayed) => settings.IsKeyed(request.Topic)
+        ? delay == OutcomeDelay.Stalled && relayed.HasAnyOf(request.Topic)
+        : delay == OutcomeDelay.Skipped && relayed.HasAnyUpTo(request.Topic, request.Places);
 
     private bool ExtendsDeadline(OutcomeStatusRequest request, in CallWait wait, long nowMs)
     {
@@ -201,26 +203,10 @@ internal sealed class OutcomeStatuses(
     // Returns the batches with outcomes that a shard has not acknowledged, or null if there are too many to search.
     private HashSet<BatchKey>? UnacknowledgedBy(int shard)
     {
-        if (SearchableEntries(MessageChannel.Batches, shard) is not { } entries) return null;
+        var entries = outputs.Outbox.PendingFor(to => to.Partition == shard && to.Topic.StartsWith(MessageChannel.Batches, StringComparison.Ordinal));
+        if (entries.Sum(entry => (long)entry.Value.Length) > SearchedBytesMax) return null;
         return [.. entries.SelectMany(entry => WireMessages.Read(BatchEnvelope.Parser, entry.Value, out _)?.Outcomes ?? [])
             .Select(outcome => new BatchKey(outcome.Module, outcome.BatchId))];
-    }
-
-    // A source that feeds a lookup is read ahead of the stations, so the shard has passed records whose events still wait in its channel to itself.
-    // Returns the batches of those events, or null if there are too many to search.
-    private HashSet<BatchKey>? FindRelayed()
-    {
-        var shard = outputs.Shard.Value;
-        if (SearchableEntries(MessageChannel.Events, shard) is not { } entries) return null;
-        var packed = entries.SelectMany(entry => WireMessages.Read(EventsEnvelope.Parser, entry.Value, out _)?.Records ?? []);
-        return [.. packed.Concat(outputs.QueuedEventsFor(shard)).SelectMany(record => record.Batches)
-            .Select(batch => new BatchKey(batch.Module, batch.BatchId))];
-    }
-
-    private IEnumerable<OutboxEntry>? SearchableEntries(string channelPrefix, int shard)
-    {
-        var entries = outputs.Outbox.PendingFor(to => to.Partition == shard && to.Topic.StartsWith(channelPrefix, StringComparison.Ordinal));
-        return entries.Sum(entry => (long)entry.Value.Length) > SearchedBytesMax ? null : entries;
     }
 
     private OutcomeDelay DelayOfRecords(OutcomeStatusRequest request, long nowMs)

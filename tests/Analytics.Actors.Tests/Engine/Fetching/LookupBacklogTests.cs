@@ -156,6 +156,33 @@ public sealed class LookupBacklogTests
     }
 
     [Fact]
+    public void A_window_of_a_keyed_source_waits_for_the_items_that_were_read_ahead_of_their_stations()
+    {
+        const string Keyed = """
+            { "lookups": { "sites": { "entries": { "S1": "X" } } },
+              "topics": { "SITE": { "source": "READINGS", "station": { "lookup": "sites", "by": "stationId" } },
+                          "READINGS": { "keyed": true, "fields": ["hour"] }, "PRICES": { "fields": ["price"] } },
+              "modules": { "site": { "topics": ["SITE"] },
+                           "m": { "topics": ["PRICES", "READINGS"], "trigger": { "event": ["READINGS"] },
+                                  "batch": { "kind": "window", "length": "1h", "deadline": "1s", "retention": "5s" }, "callTimeout": "5min" } } }
+            """;
+        var node = Stopped(Keyed, new CoreNodeOptions { RunLengthMax = 10, Adjust = settings => settings with { CallsMax = 5 } });
+        node.Hold("m").WriteHours();
+        node.Restart();
+        // Each call takes three seconds, so the backlog lasts longer than a deadline waits for a stalled shard.
+        for (var call = 0; call < 36; call++)
+        {
+            node.AdvanceWithEnds(3_000);
+            node.Complete("m", "S1", CoreNode.Result("""{"ok":1}"""));
+        }
+
+        node.AdvanceWithEnds(10_000);
+        node.DeadLetters.ShouldBeEmpty();
+        // The six hours do not start at a full hour.
+        node.Uploads("m").Select(upload => (int)upload["revision"]!).ShouldBe([1, 1, 1, 1, 1, 1, 1]);
+    }
+
+    [Fact]
     public void A_late_item_does_not_overtake_the_forwarded_items_of_its_station()
     {
         const string Copied = """
