@@ -93,7 +93,7 @@ public class NodeTransportTests
         var probing = PortProbe.WithoutIdentity().RunPatientlyAsync(entry, default);
 
         using var ignored = await listener.AcceptSocketAsync();
-        using var served = await listener.AcceptSocketAsync().WaitAsync(Waiting.Timeout);
+        using var served = await listener.AcceptSocketAsync().EventuallyAsync();
         await new NodeTls(certificate, (_, _) => Task.FromResult(false)).AcceptAsync(served, default);
 
         (await probing).ShouldBe(PortStatus.Open);
