@@ -38,6 +38,9 @@ internal readonly record struct CallOutcome(CallOutcomeKind Kind, ReadOnlyMemory
     /// <summary>The module's new private state as a JSON object. Empty if the state is unchanged.</summary>
     public ReadOnlyMemory<byte> State { get; init; }
 
+    /// <summary>Null if the attempt has failed, or if the module takes no <see cref="CallContext"/>.</summary>
+    public CallEffects? Effects { get; init; }
+
     /// <summary>The version of the code that produced the outcome, or null if it is unknown.</summary>
     public string? Version { get; init; }
 
@@ -72,9 +75,12 @@ internal readonly record struct CallOutcome(CallOutcomeKind Kind, ReadOnlyMemory
     public static CallOutcome Of(ModuleResult result)
     {
         if (ModuleResult.ValidateState(result.State.Span) is { } invalid) return new CallOutcome(CallOutcomeKind.Error, default, invalid);
-        if (result.IsNothing) return new CallOutcome(CallOutcomeKind.Nothing, default, result.Reason ?? "") { State = result.State, Version = result.Version };
-        return ModuleResult.Validate(result.Json.Span) is { } problem
-            ? new CallOutcome(CallOutcomeKind.Error, default, problem)
-            : new CallOutcome(CallOutcomeKind.Result, result.Json, "") { State = result.State, Version = result.Version };
+        if (!result.IsNothing && ModuleResult.Validate(result.Json.Span) is { } problem) return new CallOutcome(CallOutcomeKind.Error, default, problem);
+        return new CallOutcome(result.IsNothing ? CallOutcomeKind.Nothing : CallOutcomeKind.Result, result.Json, result.Reason ?? "")
+        {
+            State = result.State,
+            Effects = result.Effects,
+            Version = result.Version,
+        };
     }
 }

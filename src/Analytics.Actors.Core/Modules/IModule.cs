@@ -73,6 +73,9 @@ public readonly struct ModuleResult
     /// <summary>The version of the code that computed this result, or null if it is unknown.</summary>
     internal string? Version { get; init; }
 
+    /// <summary>Null if the module takes no <see cref="CallContext"/>.</summary>
+    internal CallEffects? Effects { get; init; }
+
     /// <summary>What <see cref="State"/> lacks of the object that it was serialized from. The host warns of it.</summary>
     internal States.StateLoss? StateLoss { get; init; }
 

@@ -122,6 +122,9 @@ public sealed class ModuleInput
     /// </summary>
     public bool IsRehearsal { get; init; }
 
+    /// <summary>What has triggered the call. Unless the creator of the input knows more, it has only the time of the input.</summary>
+    internal CallCause Cause { get => field.TimeMs > 0 ? field : field with { TimeMs = TimeMs }; init; }
+
     /// <summary>The fragments in merge order. The creator of the input omits topics that contribute nothing.</summary>
     public IReadOnlyList<TopicFragment> Fragments => fragments;
 

@@ -1,5 +1,8 @@
 namespace Analytics.Actors.Core.Pipeline;
 
+/// <summary>The topic or the timer that causes a call.</summary>
+internal sealed record CauseName(string? Topic, string? Timer = null);
+
 /// <summary>One module in an execution plan.</summary>
 /// <param name="IsDirect">True if the event that starts the plan triggers the module directly. Otherwise only the outputs of earlier steps trigger
 /// it.</param>
@@ -12,6 +15,9 @@ internal sealed record PlanStep(ModuleConfiguration Module, bool IsDirect, int[]
     /// their latest call, because an earlier result would not fit that topic's data.
     /// </summary>
     public ModuleConfiguration[] Coupled { get; init; } = [];
+
+    /// <summary>The topic that triggers the module: one that the event has changed, or else the output of an earlier step. Null if there is none.</summary>
+    public CauseName? Cause { get; init; }
 }
 
 /// <summary>
@@ -66,7 +72,7 @@ internal sealed class ExecutionPlans
 
         coupledTo = FindCoupled();
         foreach (var topic in pipeline.Topics.Values)
-            byTopic[topic.Name] = topic.Triggers ? Of(enabled.Where(module => module.IsTriggeredBy(topic.Name))) : ExecutionPlan.None;
+            byTopic[topic.Name] = topic.Triggers ? Of(enabled.Where(module => module.IsTriggeredBy(topic.Name)), [topic.Name]) : ExecutionPlan.None;
         foreach (var (name, source) in pipeline.Sources) bySource[name] = Of(source.Readers.Select(reader => reader.Name));
         byModule = enabled.ToDictionary(module => module.Name, module => Of([module]), StringComparer.Ordinal);
         var ofRecords = byTopic.Where(topic => !pipeline.IsLocalOutput(topic.Key)).Select(topic => topic.Value);
@@ -89,10 +95,11 @@ internal sealed class ExecutionPlans
 
     /// <summary>Builds the execution plan for a record that changes the windows of all these topics.</summary>
     public ExecutionPlan Of(IEnumerable<string> topics) =>
-        Of(topics.SelectMany(topic => Of(topic).Steps).Where(step => step.IsDirect).Select(step => step.Module));
+        Of(topics.SelectMany(topic => Of(topic).Steps).Where(step => step.IsDirect).Select(step => step.Module), [.. topics]);
 
     /// <summary>Builds the execution plan that starts with calls of these modules.</summary>
-    public ExecutionPlan Of(IEnumerable<ModuleConfiguration> modules)
+    /// <param name="changed">The topics whose change starts the plan.</param>
+    public ExecutionPlan Of(IEnumerable<ModuleConfiguration> modules, string[]? changed = null)
     {
         var concerned = modules.Select(module => module.Name).ToHashSet(StringComparer.Ordinal);
         if (concerned.Count == 0) return ExecutionPlan.None;
@@ -108,8 +115,11 @@ internal sealed class ExecutionPlans
             var earlierMs = waitsFor.Select(place => steps[place].Batch.DeadlineMs).DefaultIfEmpty(0).Max();
             places.Add(module.Name, steps.Count);
             var batch = earlierMs == 0 ? module.Batch : module.Batch with { DeadlineMs = module.Batch.DeadlineMs + earlierMs };
-            steps.Add(new PlanStep(module, concerned.Contains(module.Name), [.. waitsFor], batch)
+            var isDirect = concerned.Contains(module.Name);
+            var cause = (isDirect ? module.Topics.Intersect(changed ?? []) : before).FirstOrDefault(topic => pipeline.Triggers(topic, module));
+            steps.Add(new PlanStep(module, isDirect, [.. waitsFor], batch)
             {
+                Cause = cause is null ? null : new CauseName(cause),
                 Coupled = Array.FindAll(coupledTo[module.Name], dependency => !places.ContainsKey(dependency.Name)),
             });
         }

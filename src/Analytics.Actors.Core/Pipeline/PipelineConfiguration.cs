@@ -69,11 +69,11 @@ internal sealed record PipelineConfiguration
 
     /// <summary>The settings of all Kafka topics that the pipeline reads or writes, under their Kafka names.</summary>
     public IEnumerable<TopicConfiguration> KafkaTopics =>
-        Topics.Values.Where(topic => !topic.IsDerived).Concat(Sources.Values.Select(source => source.Topic));
+        Topics.Values.Where(topic => topic.IsInKafka).Concat(Sources.Values.Select(source => source.Topic));
 
     /// <summary>Returns the settings of the Kafka topic with this name, or null if the pipeline does not use it.</summary>
     public TopicConfiguration? FindKafkaTopic(string name) =>
-        Topics.TryGetValue(name, out var topic) && !topic.IsDerived ? topic : Sources.GetValueOrDefault(name)?.Topic;
+        Topics.TryGetValue(name, out var topic) && topic.IsInKafka ? topic : Sources.GetValueOrDefault(name)?.Topic;
 
     /// <summary>True if the arrival times of a Kafka topic are estimated from the neighbors of each record.</summary>
     public bool HasEstimatedOrder(string source) => FindKafkaTopic(source)?.Order == RecordOrder.Estimated;
@@ -116,6 +116,17 @@ internal sealed record PipelineConfiguration
         Topics[topic] is { OutputOf: { } module, Scope: TopicScope.Station, Mode: not UpdateMode.Second, HasUploadFormat: true }
         && Modules[module].Enabled;
 
+    /// <summary>
+    /// True if the topic is the output of an enabled module, and names another field as the station id. Each result then becomes an item for that key.
+    /// The results must pass through Kafka if anything else writes the records, or if the records open window batches.
+    /// </summary>
+    public bool IsRekeyedOutput(string topic) =>
+        Topics[topic] is { OutputOf: { } writer, IsRekeyed: true } && Modules[writer] is { Enabled: true, Batch.HasHandler: false } && !PrecedesUpgrade;
+
+    /// <summary>Returns the enabled modules whose items or re-keyed results a topic receives.</summary>
+    public IEnumerable<ModuleConfiguration> SendersOf(string topic) =>
+        IsRekeyedOutput(topic) ? [Modules[Topics[topic].OutputOf!]] : Topics[topic].From.Select(name => Modules[name]).Where(module => module.Enabled);
+
     /// <summary>Explains to users why an output topic is among the <see cref="SourceTopics"/>.</summary>
     public string ConsumeReason(TopicConfiguration output) =>
         !Modules[output.OutputOf!].Enabled ? $"module {output.OutputOf} is disabled in this pipeline, so other producers write the topic"
@@ -140,7 +151,7 @@ internal sealed record PipelineConfiguration
             var wanted = Modules.Values.Where(module => module.Enabled).SelectMany(module => module.Topics)
                 .ToHashSet(StringComparer.Ordinal);
             return KafkaTopics.Where(
-                topic => topic.OutputOf is null || (wanted.Contains(topic.Name) && (topic.External || !IsLocalOutput(topic.Name))));
+                topic => topic.OutputOf is null || (wanted.Contains(topic.Name) && (topic.External || !(IsLocalOutput(topic.Name) || IsRekeyedOutput(topic.Name)))));
         }
     }
 
@@ -157,8 +168,8 @@ internal sealed record PipelineConfiguration
             var topic = Topics[name];
             sources.Add(topic.SourceName);
             if (topic.Lookup is { } lookup && DeviceWindows[lookup.WindowName].Source is { } entries) sources.Add(entries);
-            if (topic.OutputOf is not { } producer || !Modules[producer].Enabled) continue;
-            foreach (var input in Modules[producer].Topics.Where(seen.Add)) pending.Push(input);
+            foreach (var input in topic.Writers.Select(writer => Modules[writer]).Where(writer => writer.Enabled).SelectMany(writer => writer.Topics))
+                if (seen.Add(input)) pending.Push(input);
         }
 
         sources.IntersectWith(SourceTopics.Select(topic => topic.Name));
@@ -538,6 +549,18 @@ internal sealed record TopicConfiguration
 
     /// <summary>True if this configuration describes the entries of a single event-time window.</summary>
     public bool IsSpanContent { get; init; }
+
+    /// <summary>The modules that may send items to this declaration. If there are any, it has no Kafka topic.</summary>
+    public IReadOnlyList<string> From { get; init; } = [];
+
+    /// <summary>True if a Kafka topic has the name of this declaration.</summary>
+    public bool IsInKafka => !IsDerived && From.Count == 0;
+
+    /// <summary>The modules whose results or items are the data of this topic.</summary>
+    public IReadOnlyList<string> Writers => OutputOf is null ? From : [OutputOf];
+
+    /// <summary>The part of <see cref="PipelineConfiguration.IsRekeyedOutput"/> that does not depend on which modules run.</summary>
+    public bool IsRekeyed { get; init; }
 
     /// <summary>The module that writes to this topic, or null if the topic is not an output topic.</summary>
     public string? OutputOf { get; init; }

@@ -78,7 +78,8 @@ internal static class PipelineReader
         var resolved = PipelineRules.Resolve(modules, outputs, topics, problems);
         if (!root.Has("timeZone") && problems.Errors.Count == 0 && TimeZoneNeeds.Find(topics, resolved.Values) is { } need)
             root.ReportMissing("timeZone", $"is required, because {need}. {TimeZoneNeeds.Remedy}");
-        return new PipelineConfiguration
+        ItemRules.Resolve(topics, resolved, declarations);
+        var pipeline = new PipelineConfiguration
         {
             Protocol = protocol,
             TimeZone = timeZone,
@@ -92,6 +93,8 @@ internal static class PipelineReader
             Modules = ModuleReader.WithFleet(ArrayFields.AddTo(resolved, topics), fleet),
             Spans = problems.Errors.Count > 0 ? new Dictionary<string, TopicConfiguration>() : PipelineRules.Spans(resolved, topics),
         };
+        if (problems.Errors.Count == 0) ItemRules.RejectCycle(pipeline, declarations);
+        return pipeline;
     }
 
     /// <summary>Returns the sections of the declarations, with the keys of their sources.</summary>

@@ -129,7 +129,7 @@ internal static class TopicReader
             TtlMs = section.Find("ttl")?.Duration(),
             External = section.Find("external")?.Flag() ?? false,
         };
-        topic = ReadSampling(section, topic);
+        topic = ItemRules.ReadSenders(section, ReadSampling(section, topic));
         if (view is not null) topic = view.Complete(topic, section);
         if (lookup is not null && by is not null && view is null) topic = LookupReader.SeparateDevices(topic, by, station!);
         // A transform returns an item or a list of items.
@@ -138,11 +138,9 @@ internal static class TopicReader
         if (topic.Tariff is { Count: 0 } && topic.Fields.Count == 0)
             section.ReportMissing("fields", "is required for a tariff without numbered fields");
         section.Forbid("external", outputOf is null, "applies only to a module's output topic that other producers also write to");
-        topic = topic with
-        {
-            HasUploadFormat = defaults.HasUploadFormat && topic.Unwrap.Count == 0 && topic.Envelope.SequenceEqual(defaults.Envelope)
-                && topic.StationPaths.SequenceEqual(defaults.StationPaths),
-        };
+        var splitsUploads = defaults.HasUploadFormat && topic.Unwrap.Count == 0 && topic.Envelope.SequenceEqual(defaults.Envelope);
+        var keepsStation = topic.StationPaths.SequenceEqual(defaults.StationPaths);
+        topic = topic with { HasUploadFormat = splitsUploads && keepsStation, IsRekeyed = splitsUploads && !keepsStation && !topic.External };
         section.Forbid("absent", !FieldReader.Selects(shape.Kind) || shape.Kind == ShapeKind.Columns,
             "applies only to the shapes \"fields\", \"devices\" and \"tariff\". The shapes \"columns\" and \"aligned\" use the field's \"default\"");
         section.Close();

@@ -27,11 +27,15 @@ internal sealed class GroupClock(int index, long offlineRealTimeMs = 0)
     /// <summary>An import counts as running for this long after its last record.</summary>
     public const long ImportPauseMs = 30_000;
 
+    // How long the timers of modules follow the time of a late record. Further late records may cancel them.
+    private const long FollowMs = 10_000;
+
     // Records belong to a burst if they have waited for this long.
     private const long BurstAfterMs = 1_000;
 
     private Pin? pin;
-    private bool isComplete;
+    private bool isComplete, isInGap;
+    private (long ByMs, long AtMs) lastLate;
     private long steppedMs, burstMs;
 
     public int Index => index;
@@ -45,7 +49,10 @@ internal sealed class GroupClock(int index, long offlineRealTimeMs = 0)
     public long LimitMs { get; private set; } = index == 0 ? long.MaxValue : 0;
 
     /// <summary>True if the clock lags and the shard has applied all older records, so a station without records is really idle.</summary>
-    public bool IsComplete => isComplete && IsLagging;
+    public bool IsComplete => HasAllRecords && !isInGap;
+
+    /// <summary>Like <see cref="IsComplete"/>, but also true in the gap between a backlog and the present.</summary>
+    public bool HasAllRecords => isComplete && IsLagging;
 
     /// <summary>The time of the last record, timer or module input, from which the next owner of the shard continues.</summary>
     public long StoredMs { get; private set; }
@@ -80,6 +87,9 @@ internal sealed class GroupClock(int index, long offlineRealTimeMs = 0)
 
     /// <summary>Returns the time up to which timers may fire.</summary>
     public long TimersAt(long nowMs) => IsLagging && pin?.FiresTimers != true ? long.MinValue : At(nowMs);
+
+    /// <summary>Returns the time that the records have reached. It is behind the clock while late records arrive.</summary>
+    public long RecordsAt(long nowMs) => At(nowMs) - (Math.Abs(nowMs - lastLate.AtMs) < FollowMs ? lastLate.ByMs : 0);
 
     /// <summary>Returns the key for an event that a device forwards now. The events of timers must not hold up those of a running import.</summary>
     public OrderKey KeyAt(long nowMs)
@@ -122,7 +132,12 @@ internal sealed class GroupClock(int index, long offlineRealTimeMs = 0)
     public void Stop(long nowMs) => LimitMs = Math.Min(LimitMs, nowMs);
 
     /// <summary>Begins to move a lagging clock towards a record. A late record proves nothing about the time that the clock has reached.</summary>
-    public void Approach(in MergeStep step) => isComplete = step.IsComplete && RecordAge.IsLive(step.Key.TimeMs, LimitMs);
+    /// <param name="isGap">True for the time between a backlog and the present.</param>
+    public void Approach(in MergeStep step, bool isGap = false)
+    {
+        isComplete = step.IsComplete && RecordAge.IsLive(step.Key.TimeMs, LimitMs);
+        isInGap = isGap;
+    }
 
     /// <summary>Moves the clock to a timer that is due on the way to a record.</summary>
     public void MoveToTimer(long dueMs, in MergeStep step, long nowMs)
@@ -142,13 +157,16 @@ internal sealed class GroupClock(int index, long offlineRealTimeMs = 0)
         if (!isLive) Stop(nowMs);
         StoredMs = At(nowMs);
         if (IsLagging && BacklogFromMs == 0) BacklogFromMs = StoredMs;
-        if (!step.Overtakes) Step(step.Key, nowMs);
+        if (step.Overtakes) return;
+        Step(step.Key, nowMs);
+        lastLate = RecordAge.IsLive(step.Key.TimeMs, nowMs) ? default : (nowMs - step.Key.TimeMs, nowMs);
     }
 
     /// <summary>Moves the clock to the node's time, after the last record.</summary>
     public void CatchUp(long nowMs)
     {
         if (BacklogFromMs > 0) StoredMs = nowMs;
+        if (isComplete) lastLate = default;
         RunUntil(nowMs);
         Observe(nowMs);
     }

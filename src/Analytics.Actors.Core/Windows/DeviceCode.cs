@@ -1,5 +1,8 @@
+using System.Runtime.CompilerServices;
 using System.Text;
+using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Windows.Validation;
 
 namespace Analytics.Actors.Core.Windows;
@@ -7,6 +10,26 @@ namespace Analytics.Actors.Core.Windows;
 /// <summary>Compares and stores device codes as text, whether an item writes them as strings (<c>"H1"</c>) or as numbers (<c>17</c>).</summary>
 internal static class DeviceCode
 {
+    // No JSON value begins with this byte, so no producer and no module can send a removal.
+    private const byte RemovalMark = 0;
+
+    private static readonly ConditionalWeakTable<TopicConfiguration, FieldLocator> Fields = new();
+
+    /// <summary>Returns the item that removes a device from a window with the shape <c>devices</c>.</summary>
+    /// <param name="code">The code as JSON.</param>
+    public static byte[] RemovalOf(ReadOnlySpan<byte> code) => [RemovalMark, .. code];
+
+    public static bool IsRemoval(ReadOnlySpan<byte> item) => item is [RemovalMark, ..];
+
+    public static ReadOnlySpan<byte> RemovedBy(ReadOnlySpan<byte> removal) => removal[1..];
+
+    /// <summary>Returns the JSON of an item's device code. It is empty if the item has no valid code.</summary>
+    public static ReadOnlySpan<byte> Of(TopicConfiguration topic, ReadOnlySpan<byte> item)
+    {
+        var found = Fields.GetValue(topic, static topic => new FieldLocator([topic.DeviceField!])).First(item);
+        return found.HasValue && StationIds.Read(found.Of(item), found.Kind, out _) is null ? found.Of(item) : [];
+    }
+
     /// <summary>Compares codes as strings. Plain ASCII codes are compared without decoding.</summary>
     public static int Compare(ReadOnlySpan<byte> left, ReadOnlySpan<byte> right)
     {

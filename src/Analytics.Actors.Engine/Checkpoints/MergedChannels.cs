@@ -4,7 +4,7 @@ using Analytics.Actors.Core.Protocol;
 namespace Analytics.Actors.Engine.Checkpoints;
 
 /// <summary>
-/// The channels of devices that a shard merges by time. A channel that a new pipeline no longer has is retired. Its senders have read their sources
+/// The channels of devices and modules that a shard merges by time. A channel that a new pipeline no longer has is retired. Its senders have read their sources
 /// ahead of the stations, so it stays an input of the merge until it is empty.
 /// </summary>
 internal sealed class MergedChannels(PipelineConfiguration pipeline, TopicGroups? groups)
@@ -13,7 +13,8 @@ internal sealed class MergedChannels(PipelineConfiguration pipeline, TopicGroups
         [.. from grouped in groups?.All ?? []
             where grouped.Devices is not null
             let sources = grouped.Devices!.Sources.Intersect(pipeline.Topics.Values.Select(topic => topic.SourceName))
-            select new MergedChannelState { Group = grouped.Devices!.Name, Sources = { sources } }];
+            select new MergedChannelState { Group = grouped.Devices!.Name, Sources = { sources } },
+        .. from link in groups?.ItemLinks ?? [] where link.IsMerged select new MergedChannelState { Group = link.Name, Sources = { link.Topic } }];
 
     public List<MergedChannelState> Retired { get; } = [];
 

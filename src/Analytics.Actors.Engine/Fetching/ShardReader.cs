@@ -1,4 +1,5 @@
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Engine.Checkpoints;
@@ -7,6 +8,7 @@ using Analytics.Actors.Engine.Progress;
 using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Engine.Sources;
 using Analytics.Actors.Engine.Stations;
+using Analytics.Actors.Engine.Stations.Items;
 
 namespace Analytics.Actors.Engine.Fetching;
 
@@ -43,12 +45,10 @@ internal sealed class ShardReader
         this.shard = shard;
         this.limits = limits;
         this.requests = requests;
-        foreach (var group in shard.Outputs.Clocks.Groups?.All ?? [])
-        {
-            var merge = new GroupMerge(shard, group, groups.Find(earlier => earlier.Group == group.Devices), null, nowMs);
-            groups.Add(merge);
-            if (group.Devices is { } devices) reporters.Add(new ProgressReporter(shard, devices, merge.Devices!, requests));
-        }
+        var graph = shard.Outputs.Clocks.Groups;
+        groups.AddRange((graph?.All ?? []).Select(group => new GroupMerge(shard, group, null, nowMs)));
+        foreach (var merge in groups) merge.WithUpstream = [.. graph!.WithUpstream(merge.Group!).Select(MergeOf)];
+        foreach (var link in graph?.Links.Where(link => link.IsMerged) ?? []) reporters.Add(new ProgressReporter(shard, link, MergeOf(link.From!), requests));
 
         foreach (var channel in shard.Outputs.Channels.All) AddChannel(channel, nowMs);
         active.AddRange(groups);
@@ -160,11 +160,23 @@ internal sealed class ShardReader
             if (!GiveTurn(active[index], nowMs)) index++;
         shard.ReaderDueMs = null;
         foreach (var merge in active) shard.ReaderDueMs = DueTimes.Earlier(shard.ReaderDueMs, merge.DueMs);
+        mayHaveChanged |= ReleaseItems(nowMs);
         foreach (var reporter in reporters) reporter.Settle(nowMs);
         shard.IsBusy = false;
         while (unreported.TryDequeue(out var changed)) Report(changed);
         return mayHaveChanged;
     }
+
+    private bool ReleaseItems(long nowMs)
+    {
+        var hasReleased = shard.Items.Release(new ShardStanding(shard.IsScanned, shard.Progress.IsAligning), nowMs);
+        if (shard.Items.UnsentCount == 0) return hasReleased;
+        // A call can become a straggler without any message.
+        shard.ReaderDueMs = DueTimes.Earlier(shard.ReaderDueMs, nowMs + CallTimes.ReportMs);
+        return true;
+    }
+
+    private GroupMerge MergeOf(TopicGroup group) => groups[group.Index - 1];
 
     // Returns false if the merge keeps its place.
     private bool GiveTurn(GroupMerge merge, long nowMs)
@@ -198,7 +210,7 @@ internal sealed class ShardReader
 
     private void AddChannel(MergedChannelState channel, long nowMs)
     {
-        var merge = groups[shard.Outputs.Channels.ReceiverOf(channel)!.Index - 1];
+        var merge = MergeOf(shard.Outputs.Channels.ReceiverOf(channel)!);
         var (name, isRetired) = (MessageChannel.OfGroup(channel.Group), shard.Outputs.Channels.Retired.Contains(channel));
         ChannelInput[] bySender = [.. Enumerable.Range(0, shard.Settings.ShardCount)
             .Select(from => new ChannelInput(merge, shard, shard.Messages.ChannelFrom(from, name), isRetired, requests))];
@@ -214,7 +226,7 @@ internal sealed class ShardReader
     }
 
     private GroupMerge? GroupOf(TopicPartition partition) =>
-        shard.Outputs.Clocks.Groups?.OfSource(partition.Topic) is { } group ? groups[group.Index - 1] : null;
+        shard.Outputs.Clocks.Groups?.OfSource(partition.Topic) is { } group ? MergeOf(group) : null;
 
     private PartitionInput InputOf(TopicPartition partition, long nowMs)
     {
@@ -222,7 +234,7 @@ internal sealed class ShardReader
         if (GroupOf(partition) is not { } merge)
         {
             ungroupedLoads.TryAdd(partition.Topic, new TopicLoad());
-            merge = new GroupMerge(shard, null, null, ungroupedLoads[partition.Topic], nowMs);
+            merge = new GroupMerge(shard, null, ungroupedLoads[partition.Topic], nowMs);
         }
 
         partitions.Add(partition, input = new PartitionInput(merge, shard, partition, limits, requests, Changed));

@@ -63,6 +63,9 @@ internal sealed record CallEnded(
     /// <summary>The time in the module's input. In a backlog, it is earlier than <see cref="InputMs"/>, which is the node's time.</summary>
     public long InputTimeMs { get; init; } = InputMs;
 
+    /// <summary>True if the module has returned, but its timers or items are invalid.</summary>
+    public bool IsRefused { get; init; }
+
     /// <summary>The number of the call's trigger in its shard.</summary>
     public long Trigger { get; init; }
 
@@ -90,10 +93,29 @@ internal sealed record GlobalCached(ShardId Shard, string Topic) : ShardEvent(Sh
 internal sealed record GlobalApplied(ShardId Shard, string Topic, int Count) : ShardEvent(Shard);
 
 /// <summary>
-/// A timer of a station or batch fired. The kind is order-second, incomplete, retry, interval, window, period, device, deadline or
+/// A timer of a station or batch fired. The kind is module, order-second, incomplete, retry, interval, window, period, device, deadline or
 /// revision.
 /// </summary>
-internal sealed record TimerFired(ShardId Shard, string Kind, string Entity) : ShardEvent(Shard);
+internal sealed record TimerFired(ShardId Shard, string Kind, string Entity) : ShardEvent(Shard)
+{
+    public const string OfModule = "module";
+
+    /// <summary>The module and the name of a timer that a module has set.</summary>
+    public string? Module { get; init; }
+
+    public string? Name { get; init; }
+}
+
+/// <summary>A module has set a timer, or the timer was canceled and has no due time.</summary>
+internal sealed record TimerChanged(ShardId Shard, string Station, string Module, string Name, long? DueMs) : ShardEvent(Shard);
+
+/// <summary>A call has sent items to a declaration.</summary>
+/// <param name="TimeMs">The time of the call's cause.</param>
+internal sealed record ItemsSent(ShardId Shard, string Station, string Module, string Topic, long TimeMs, IReadOnlyList<OutgoingItem> Items)
+    : ShardEvent(Shard);
+
+/// <summary>A call has deleted its module's state and timers. Raised only with <c>ShardSettings.DetailedEvents</c>.</summary>
+internal sealed record KeyForgotten(ShardId Shard, string Station, string Module) : ShardEvent(Shard);
 
 /// <summary>A manifest opened a batch.</summary>
 internal sealed record BatchOpened(ShardId Shard, string Module, string BatchId, int Expected) : ShardEvent(Shard);

@@ -101,7 +101,7 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
         Waiting(forwarded, MessageChannel.Events, events.Topic, events.Partition, to).Add(events);
     }
 
-    /// <summary>Queues the event of a device in the channel of a group, which the receiver merges by <see cref="RecordEvents.Order"/>.</summary>
+    /// <summary>Queues an event in the channel of a <see cref="GroupLink"/>, which the receiver merges by <see cref="RecordEvents.Order"/>.</summary>
     public void Forward(int to, RecordEvents events, string group)
     {
         ForwardedBytes += events.CalculateSize();

@@ -25,9 +25,8 @@ internal sealed class ImportDetector(PartitionCursors cursors, int clockCount)
         if (RecordAge.IsHistory(key.TimeMs, first.TimeMs)) receivedMs[clock.Index] = nowMs;
     }
 
-    /// <summary>True while an import writes to the topics of a group or of its devices.</summary>
-    public bool IsRunning(TopicGroup? group, long nowMs) =>
-        group is not null && (Math.Abs(nowMs - receivedMs[group.Index]) < GroupClock.ImportPauseMs || IsRunning(group.Devices, nowMs));
+    /// <summary>True while an import writes to the topics of a group.</summary>
+    public bool IsRunning(TopicGroup? group, long nowMs) => group is not null && Math.Abs(nowMs - receivedMs[group.Index]) < GroupClock.ImportPauseMs;
 
     /// <summary>Returns the newest timestamp of a source of devices while its records arrive late, or else <see cref="long.MaxValue"/>.</summary>
     public long ReplayedUntilMs(ISourceObserver source, long nowMs)

@@ -24,12 +24,12 @@ internal sealed class ShardProgress(
     /// <inheritdoc cref="LogEnds.IsAligning"/>
     public bool IsAligning { get; private set; }
 
-    /// <summary>Returns the Kafka topics that feed windows which close when a station is idle.</summary>
+    /// <summary>Returns the Kafka topics that feed modules, which may set timers, or windows that close when a station is idle.</summary>
     public static IEnumerable<string> WatchedTopics(PipelineConfiguration pipeline)
     {
-        var windowed = pipeline.Spans.Keys.Select(name => PipelineRules.ParseSpanName(name).Topic);
+        var read = pipeline.Modules.Values.Where(module => module.Enabled).SelectMany(module => module.Topics);
         var timed = pipeline.Topics.Values.Where(topic => topic is { Grid.IsSampled: true } or { View.HasTimers: true });
-        return pipeline.UpstreamSources(windowed.Concat(timed.Select(topic => topic.Name)));
+        return pipeline.UpstreamSources(read.Concat(timed.Select(topic => topic.Name)));
     }
 
     public InputProgress Received(TopicPartition partition)

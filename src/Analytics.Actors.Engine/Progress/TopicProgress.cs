@@ -24,6 +24,9 @@ internal sealed class TopicProgress(long takenOverMs)
     /// <summary>True if the brokers respond and the last grace time is over.</summary>
     public bool IsPastGrace(long nowMs) => lastResponseMs >= GraceEndMs && nowMs - lastResponseMs <= OutageMs;
 
+    /// <summary>True until the first response after the grace time. Unlike the opposite of <see cref="IsPastGrace"/>, it ends without one too.</summary>
+    public bool IsInGrace(long nowMs) => lastResponseMs < GraceEndMs && nowMs < GraceEndMs + OutageMs;
+
     /// <summary>Adds the end offsets that were requested at <paramref name="requestedMs"/>.</summary>
     /// <param name="recordMs">The record timestamp up to which the topic is complete once these end offsets are reached.</param>
     public void Add(long requestedMs, long recordMs, long nowMs, IEnumerable<(PartitionCursor Cursor, long End)> ends)

@@ -47,6 +47,7 @@ internal sealed class KeptCall
         {
             if (State.Call.FailedDependencies.Count == 0) return true;
             if (State.Call.Unrequested) return false;
+            if (State.Call.Timer.Length > 0) return true;
             var missing = State.Call.Topics.Where(topic => topic.Status == (int)TopicStatus.Missing && Module!.RequiredTopics.Contains(topic.Topic)).ToList();
             if (Module!.IsCompleteWithout(missing.Count)) return true;
             var lacksResult = !Module.IsCompleteWithout(missing.Count(topic => topic.Stale));
@@ -57,8 +58,8 @@ internal sealed class KeptCall
     private ModuleConfiguration? Module => pipeline.Modules.GetValueOrDefault(DeadLetter.Call!.Module);
 
     /// <exception cref="ShapeException">The node could not build the input of the original call.</exception>
-    public static ModuleInput InputOf(KeptCallState state, string station, PipelineConfiguration pipeline) =>
-        CapturedOf(state, pipeline).ToModuleInput(station, SavedFragments.SpanOf(state.Call), state.State.Memory);
+    public static ModuleInput InputOf(KeptCallState state, string station, PipelineConfiguration pipeline, long nowMs = 0) =>
+        CapturedOf(state, pipeline).ToModuleInput(station, SavedFragments.SpanOf(state.Call), state.State.Memory, CauseOf(state.Call, nowMs));
 
     /// <summary>Returns null if the call can be replayed. Otherwise returns the reason and what to do.</summary>
     /// <param name="isNamed">True if the operator has selected the call by its id.</param>
@@ -77,9 +78,9 @@ internal sealed class KeptCall
     }
 
     /// <inheritdoc cref="InputOf"/>
-    public ModuleInput ToInput() => InputOf(State, DeadLetter.Station, pipeline);
+    public ModuleInput ToInput(long nowMs = 0) => InputOf(State, DeadLetter.Station, pipeline, nowMs);
 
-    public ModuleCall ToCall() => new(default, Module!, ToInput()) { Order = CallOrder.Replay };
+    public ModuleCall ToCall(long nowMs = 0) => new(default, Module!, ToInput(nowMs)) { Order = CallOrder.Replay };
 
     /// <summary>Returns what the upload needs. It does not refer to the input, so a large batch holds only its results in memory.</summary>
     public ReplayedCall Complete(in CallOutcome outcome)
@@ -95,6 +96,12 @@ internal sealed class KeptCall
         {
             FailedWindowMs = State.FailedWindowMs,
         };
+    }
+
+    private static CallCause CauseOf(TriggerState call, long nowMs)
+    {
+        var timeMs = call.RecordMs > 0 ? call.RecordMs : call.CapturedMs;
+        return new CallCause(SavedFragments.CauseOf(call), timeMs, Math.Max(0, nowMs - timeMs));
     }
 
     private static CapturedInput CapturedOf(KeptCallState state, PipelineConfiguration pipeline) =>

@@ -103,7 +103,7 @@ internal sealed class EventDispatcher(
     {
         var source = new SourcePartition(record.Topic, record.Incarnation, record.Partition);
         cursor.Current = new RecordAddress(new TopicPartition(record.Topic, record.Partition), record.Offset);
-        var isReprocessed = record.IsReprocessed || cursors.IsReprocessed(source, record.Offset);
+        var isReprocessed = record.IsReprocessed || (record.Offset != StationEvent.NoOffset && cursors.IsReprocessed(source, record.Offset));
         var dedup = deduplicator.OffsetOf(log, source);
         deduplicator.DetectGap(source, dedup, record.PreviousOffset);
 
@@ -287,7 +287,7 @@ internal sealed class EventDispatcher(
 
     private void RecordApplied(AppliedTopic? applied, string station, in StationEvent arrived, DedupOffsets.DedupOffset dedup, bool isRemoval = false)
     {
-        dedup.Applied(arrived.Place);
+        if (arrived.HasRecord) dedup.Applied(arrived.Place);
         applied?.Count += 1;
         if (settings.DetailedEvents) outputs.Raise(new EventApplied(outputs.Shard, station, arrived.Source, arrived.Place, isRemoval));
     }

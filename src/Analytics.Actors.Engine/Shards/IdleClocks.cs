@@ -4,6 +4,7 @@ using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Engine.Progress;
 using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Engine.Stations;
+using Analytics.Actors.Engine.Stations.Timers;
 
 namespace Analytics.Actors.Engine.Shards;
 
@@ -83,6 +84,38 @@ internal sealed class IdleClocks(
 
         return clockMs;
     }
+
+    public long TimerClockMs(ModuleConfiguration module, long nowMs)
+    {
+        var clock = clocks.Of(module);
+        if (!clock.IsLagging) return Math.Min(clock.RecordsAt(nowMs), module.Topics.Min(topic => IdleClockMs(topic, nowMs)));
+        var mayAwaitProducers = !RecordAge.IsHistory(clock.At(nowMs), nowMs) && !ProgressOf(module).All(source => source.IsPastGrace(nowMs));
+        return clock.HasAllRecords && !mayAwaitProducers ? clock.At(nowMs) : long.MinValue;
+    }
+
+    /// <summary>True if a module on this clock has timers, and producers may still deliver records that they have buffered during an outage.</summary>
+    public bool AwaitsProducers(GroupClock clock, IReadOnlyList<string> modulesWithTimers, long nowMs)
+    {
+        foreach (var name in modulesWithTimers)
+        {
+            if (settings.Pipeline.Modules.GetValueOrDefault(name) is not { Enabled: true } module || clocks.Of(module) != clock) continue;
+            if (ProgressOf(module).Any(source => source.IsInGrace(nowMs))) return true;
+        }
+        return false;
+    }
+
+    public bool IsUpToDate(ModuleConfiguration module, long nowMs)
+    {
+        var clock = clocks.Of(module);
+        if (clock.IsLagging || Math.Abs(nowMs - clock.BacklogMs) < WindowTimers.RecheckMs) return false;
+        // No clock shows the backlog of a topic that is applied on arrival.
+        foreach (var topic in module.Topics)
+            if (SourcesOf(topic) is { Clock.Index: 0, Sources: var sources } && Array.Exists(sources, cursors.HasBacklog)) return false;
+        return true;
+    }
+
+    private IEnumerable<TopicProgress> ProgressOf(ModuleConfiguration module) =>
+        module.Topics.SelectMany(topic => SourcesOf(topic).Sources).Select(progress.Applied);
 
     private (GroupClock Clock, string[] Sources) SourcesOf(string topic)
     {

@@ -271,6 +271,7 @@ internal sealed class Resharding
             ReplayedResults = own.ReplayedResults,
             FailedWindowMs = states.Values.Max(before => before.FailedWindowMs),
             WorkedModules = { Present.SelectMany(before => states[before.Shard].WorkedModules).Distinct() },
+            ModulesWithTimers = { Present.SelectMany(before => states[before.Shard].ModulesWithTimers).Distinct() },
             // A new owner keeps the highest offset of each partition.
             Rewound = { Present.SelectMany(before => states[before.Shard].Rewound).Distinct() },
             GroupClocks =

@@ -17,6 +17,7 @@ using Analytics.Actors.Engine.Shards.Waits;
 using Analytics.Actors.Engine.Sources;
 using Analytics.Actors.Engine.Stations;
 using Analytics.Actors.Engine.Stations.Devices;
+using Analytics.Actors.Engine.Stations.Items;
 
 namespace Analytics.Actors.Engine.Shards;
 
@@ -122,6 +123,7 @@ internal sealed class Shard
         timers = [stations, cursors, Suspensions, overdue, Handlers];
 
         Scores = stationContext.Scores;
+        Items = stationContext.Items;
         FirstEntries = stationContext.Derived.FirstEntries;
         recovery = new ShardRecovery(
             pipeline, Outputs, Calls, globals, stations, cursors, Batches, DedupOffsets, receiver, deduplicator, Scores, observers, Suspensions,
@@ -145,6 +147,8 @@ internal sealed class Shard
     public ShardScores Scores { get; }
     public ShardProgress Progress { get; }
     public FirstEntries FirstEntries { get; }
+
+    public ItemSender Items { get; }
     internal StationCommandQueue Commands { get; }
 
     /// <summary>The module calls of the shard's stations and batch handlers.</summary>
@@ -332,6 +336,10 @@ internal sealed class Shard
         Progress.UpdateApplied(ends, nowMs);
         idleClocks.SettleActivities(nowMs);
     }
+
+    /// <inheritdoc cref="IdleClocks.AwaitsProducers"/>
+    public bool AwaitsProducers(GroupClock clock, long nowMs) =>
+        Calls.Modules.WithTimers.Count > 0 && !Progress.IsAligning && idleClocks.AwaitsProducers(clock, Calls.Modules.WithTimers, nowMs);
 
     /// <summary>Renews the shard's budget, and resumes the buffered records.</summary>
     public void StartTurn(long nowMs)

@@ -30,6 +30,7 @@ internal sealed class ShardRecovery(
         var state = ShardState.Parser.ParseFrom(recovered.ShardState);
         calls.NextTriggerId = Math.Max(1, state.NextTrigger);
         calls.Modules.Worked.AddRange(state.WorkedModules.Intersect(pipeline.Callables.Select(module => module.Name)));
+        calls.Modules.WithTimers.AddRange(state.ModulesWithTimers.Intersect(pipeline.Modules.Keys));
         suspensions.Restore(state.Delayed, nowMs);
         deduplicator.MissingRecords = state.MissingRecords;
         batches.LateOutcomes = state.LateOutcomes;
@@ -68,6 +69,8 @@ internal sealed class ShardRecovery(
     /// </summary>
     public byte[] Save(long nowMs)
     {
+        for (var index = calls.Modules.WithTimers.Count - 1; index >= 0; index--)
+            writer.Text(ShardState.ModulesWithTimersFieldNumber, calls.Modules.WithTimers[index]);
         writer.Number(ShardState.ReplayedResultsFieldNumber, outputs.DeadLetters.ReplayedResults);
         writer.Number(ShardState.FailedWindowMsFieldNumber, outputs.DeadLetters.FailedWindowMs);
         Write(ShardState.DelayedFieldNumber, suspensions.Save(nowMs));

@@ -62,6 +62,7 @@ internal sealed class ShardStations : IShardTimers
         scan = new StationScan(committed == 0, keepsAll, settings.Pipeline);
         expiry = new ExpiryScan(settings.Pipeline, nowMs);
         stationContext.Derived.StationAppears = Include;
+        stationContext.Items.StationChanged = Track;
     }
 
     public ResidentStations Residents { get; }
@@ -214,7 +215,7 @@ internal sealed class ShardStations : IShardTimers
             Residents.Add(station, nowMs);
             if (byStation.Contains(id))
             {
-                StationRows.Load(station, byStation[id]);
+                StationRows.Load(station, byStation[id], nowMs);
                 station.Entry.IsCounted = !station.IsDeviceOnly;
                 station.Resume(nowMs);
                 stationContext.Derived.Place(station, nowMs);

@@ -7,7 +7,9 @@ using Analytics.Actors.Core.Windows.Devices;
 using Analytics.Actors.Engine.Batches;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Stations;
+using Analytics.Actors.Engine.Stations.Items;
 using Analytics.Actors.Engine.Stations.Snapshots;
+using Analytics.Actors.Engine.Stations.Timers;
 
 namespace Analytics.Actors.Engine.Shards;
 
@@ -87,7 +89,7 @@ internal static class StationRows
     /// <summary>
     /// Restores a station from its rows and registers its pending calls with the shard. No call starts until the station resumes.
     /// </summary>
-    internal static void Load(Station station, IEnumerable<EntityState> rows)
+    internal static void Load(Station station, IEnumerable<EntityState> rows, long nowMs)
     {
         var context = station.Context;
         // The station's own row is loaded last, because its captured inputs refer to windows.
@@ -107,7 +109,7 @@ internal static class StationRows
             else if (ForecastRows.Read(row, context.Pipeline) is { } forecast) station.Forecasts = [.. station.Forecasts, forecast];
         }
 
-        if (own is not null) LoadStation(station, own);
+        if (own is not null) LoadStation(station, own, nowMs);
     }
 
     /// <summary>Returns a key that sorts after all window keys of the station and before those of later stations.</summary>
@@ -142,7 +144,7 @@ internal static class StationRows
 
     /// <summary>True if an actor's own row holds nothing but its wake time, as the row of a device does.</summary>
     public static bool HasOnlyWakeTime(EntityState row) =>
-        StationState.Parser.ParseFrom(row.State) is { Paused: false, Triggers.Count: 0, Waiting.Count: 0, Intervals.Count: 0 };
+        StationState.Parser.ParseFrom(row.State) is { Paused: false, Triggers.Count: 0, Waiting.Count: 0, Intervals.Count: 0, Timers.Count: 0, Unsent.Count: 0 };
 
     /// <summary>Returns true if the station's own row shows that an operator has paused the station.</summary>
     public static bool IsPaused(EntityState row) => StationState.Parser.ParseFrom(row.State).Paused;
@@ -184,7 +186,7 @@ internal static class StationRows
 
     private static string TopicOf(EntityState row) => NameOf(row.Key).ToString();
 
-    private static void LoadStation(Station station, EntityState row)
+    private static void LoadStation(Station station, EntityState row, long nowMs)
     {
         var state = StationState.Parser.ParseFrom(row.State);
         station.Entry.WasSaved = true;
@@ -205,6 +207,8 @@ internal static class StationRows
                 IsRequested = !saved.Unrequested,
                 IsPlanned = saved.Planned,
                 RecordMs = saved.RecordMs,
+                Cause = SavedFragments.CauseOf(saved),
+                Place = saved.Place is null ? null : CallPlace.Of(saved.Place, nowMs),
                 ReadyMs = saved.ReadyMs,
                 Row = saved.Row,
                 Times = saved.SlowestMs > 0 ? new CallTimes { SlowestMs = saved.SlowestMs } : null,
@@ -238,6 +242,9 @@ internal static class StationRows
         }
 
         foreach (var interval in state.Intervals) station.Intervals.Restore(new Interval(interval.Module, interval.DueMs));
+        foreach (var timer in state.Timers) (station.ModuleTimers ??= new ModuleTimers()).Add(new ModuleTimer(timer.Module, timer.Name, timer.DueMs));
+        foreach (var unsent in state.Unsent) station.Context.Items.Hold(new UnsentItems(station, unsent.Module, CallPlace.Of(unsent.Place, nowMs), unsent.Events));
+        if (state.Listed.Count > 0) (station.Items ??= new StationItems()).Listed.AddRange(state.Listed);
     }
 
     /// <summary>

@@ -82,7 +82,7 @@ internal sealed class StationScan(bool isNew, bool readsAll, PipelineConfigurati
     private long? DueMs(EntityState row, long nowMs)
     {
         var state = StationState.Parser.ParseFrom(row.State);
-        if (state.Triggers.Count > 0 || state.Waiting.Count > 0) return null;
+        if (state.Triggers.Count > 0 || state.Waiting.Count > 0 || state.Unsent.Count > 0) return null;
         if (hasNewLookups && state.WakeMs > 0) return null;
         var due = state.WakeMs > 0 ? state.WakeMs : long.MaxValue;
         // The row may come from a clock that was ahead: no timer waits longer than its own duration from now.

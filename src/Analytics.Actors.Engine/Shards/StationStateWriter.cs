@@ -6,7 +6,9 @@ using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Engine.Batches;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Stations;
+using Analytics.Actors.Engine.Stations.Items;
 using Analytics.Actors.Engine.Stations.Snapshots;
+using Analytics.Actors.Engine.Stations.Timers;
 using SavedTopic = Analytics.Actors.Core.Protocol.CapturedTopic;
 
 namespace Analytics.Actors.Engine.Shards;
@@ -31,6 +33,8 @@ internal static class StationStateWriter
         var state = station.Context.WindowContexts.Writer;
         foreach (var queue in station.Calls.Queues.All)
             for (var position = 0; position < queue.Count; position++) SaveRow(station, queue[position], position, callRows, state);
+        if (station.Items is { } items) Write(items, state);
+        if (station.ModuleTimers is { } timers) Write(timers, state);
         for (var index = station.Calls.Queues.Count - 1; index >= 0; index--)
             if (station.Calls.Queues.At(index).Failure is { } failure) state.Message(StationState.FailedOutputsFieldNumber, failure);
         for (var index = station.Calls.Queues.Count - 1; index >= 0; index--)
@@ -84,6 +88,24 @@ internal static class StationStateWriter
 
     private static ReadOnlySpan<Stations.CapturedTopic> TopicsOf(Trigger trigger) => trigger.Captured?.Topics ?? trigger.Pinned.AsSpan();
 
+    private static void Write(StationItems items, StateWriter state)
+    {
+        for (var index = items.Listed.Count - 1; index >= 0; index--) state.Message(StationState.ListedFieldNumber, items.Listed[index]);
+        for (var index = items.Unsent.Count - 1; index >= 0; index--) state.Message(StationState.UnsentFieldNumber, items.Unsent[index].Save());
+    }
+
+    private static void Write(ModuleTimers timers, StateWriter state)
+    {
+        for (var index = timers.All.Count - 1; index >= 0; index--)
+        {
+            var start = state.Length;
+            state.Number(ModuleTimerState.DueMsFieldNumber, timers.All[index].DueMs);
+            state.Text(ModuleTimerState.NameFieldNumber, timers.All[index].Name);
+            state.Text(ModuleTimerState.ModuleFieldNumber, timers.All[index].Module);
+            state.Close(StationState.TimersFieldNumber, start);
+        }
+    }
+
     private static void Write(WaitingSlots seconds, StateWriter state)
     {
         for (var index = seconds.Count - 1; index >= 0; index--)
@@ -114,6 +136,12 @@ internal static class StationStateWriter
     private static void WriteFields(Trigger trigger, Fields fields, ForecastConfiguration? forecast, StateWriter state)
     {
         var (progress, input) = ((fields & Fields.Progress) != 0, (fields & Fields.Input) != 0);
+        if (progress && trigger.Place is { } place) state.Message(TriggerState.PlaceFieldNumber, place.Save());
+        if (input && trigger.Cause is { } cause)
+        {
+            state.Text(TriggerState.TimerFieldNumber, cause.Timer ?? "");
+            state.Text(TriggerState.TopicFieldNumber, cause.Topic ?? "");
+        }
         if (progress)
         {
             for (var index = (trigger.FailedDependencies?.Count ?? 0) - 1; index >= 0; index--)
@@ -124,7 +152,8 @@ internal static class StationStateWriter
             state.Number(TriggerState.CrashesFieldNumber, trigger.Crashes);
         }
 
-        state.Number(TriggerState.RecordMsFieldNumber, input && trigger.Batches.Count == 0 ? Math.Max(0, trigger.RecordMs) : 0);
+        var hasTimeOfBatch = trigger.Batches is [.., var last] && last.RecordMs == trigger.RecordMs;
+        state.Number(TriggerState.RecordMsFieldNumber, input && !hasTimeOfBatch ? Math.Max(0, trigger.RecordMs) : 0);
         state.Flag(TriggerState.PlannedFieldNumber, input && trigger.IsPlanned);
         state.Flag(TriggerState.UnrequestedFieldNumber, progress && !trigger.IsRequested);
         if (progress && trigger.IsAwaiting)

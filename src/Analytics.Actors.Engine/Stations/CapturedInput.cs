@@ -60,7 +60,7 @@ internal sealed record CapturedInput(long TimeMs, CapturedTopic[] Topics)
 
     /// <summary>Creates the input that the module receives.</summary>
     /// <exception cref="ShapeException">A topic is <see cref="TopicStatus.Faulted"/>.</exception>
-    public ModuleInput ToModuleInput(string station, EventSpan? span, ReadOnlyMemory<byte> state)
+    public ModuleInput ToModuleInput(string station, EventSpan? span, ReadOnlyMemory<byte> state, CallCause cause = default)
     {
         var count = 0;
         foreach (ref readonly var topic in Topics.AsSpan())
@@ -82,7 +82,7 @@ internal sealed record CapturedInput(long TimeMs, CapturedTopic[] Topics)
             Cache?.Remember(Topics, quality);
         }
 
-        return new ModuleInput(station, TimeMs, fragments, quality, owners) { Span = span, State = state };
+        return new ModuleInput(station, TimeMs, fragments, quality, owners) { Span = span, State = state, Cause = cause };
     }
 
     private DataQuality QualityOf(IReadOnlyList<string> overwritten)

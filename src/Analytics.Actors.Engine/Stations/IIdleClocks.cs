@@ -15,6 +15,12 @@ internal interface IIdleClocks
     /// </summary>
     long IdleClockMs(string topic, long nowMs);
 
+    /// <summary>Returns the time up to which the shard has applied the records of all topics of a module, so that its timers may fire.</summary>
+    long TimerClockMs(ModuleConfiguration module, long nowMs);
+
+    /// <summary>Returns false while the topics of a module have a backlog, so that its input would show the past.</summary>
+    bool IsUpToDate(ModuleConfiguration module, long nowMs);
+
     /// <summary>Returns true if the source of a device window has an observer. Only then do its timers wait for that source.</summary>
     bool IsObserved(TopicConfiguration deviceWindow);
 

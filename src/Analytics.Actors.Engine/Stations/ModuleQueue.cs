@@ -71,7 +71,7 @@ internal sealed class ModuleQueue(string module) : INamed
         Running is not null && index-- == 0 ? Running : index < ready.Count ? ready[index] : waiting![index - ready.Count];
 
     /// <summary>The newest trigger whose call has not started. A coalescing module reuses this trigger.</summary>
-    public Trigger? Latest => ready.Count > 0 && ready[^1].Attempts == 0 ? ready[^1] : WaitingCount > 0 ? waiting![^1] : null;
+    public Trigger? Latest => ready.Count > 0 && ready[^1] is { Attempts: 0, IsOfTimer: false } ? ready[^1] : WaitingCount > 0 ? waiting![^1] : null;
 
     /// <summary>
     /// The next trigger, if it does not call the module. It reports no result once all earlier triggers have their outcomes.
@@ -107,15 +107,15 @@ internal sealed class ModuleQueue(string module) : INamed
     {
         var trigger = waiting![index];
         waiting.RemoveAt(index);
-        SmallList<Trigger> newer = default;
-        while (ready.Count > 0 && ready[^1] is { Attempts: 0 } last && last.Id > trigger.Id)
-        {
-            newer.Add(last);
-            ready.RemoveAt(ready.Count - 1);
-        }
+        Insert(trigger, other => other.Attempts == 0 && other.Id > trigger.Id);
+    }
 
-        ready.Add(trigger);
-        for (var place = newer.Count - 1; place >= 0; place--) ready.Add(newer[place]);
+    /// <summary>Moves the last trigger, which a timer has caused, ahead of the triggers of later records.</summary>
+    public void MoveAhead(Trigger trigger)
+    {
+        if (ready.Count == 0 || ready[^1] != trigger) return;
+        ready.RemoveAt(ready.Count - 1);
+        Insert(trigger, other => other.FollowsTimer(trigger.RecordMs));
     }
 
     public void AddWaiting(Trigger trigger) => (waiting ??= []).Add(trigger);
@@ -160,5 +160,17 @@ internal sealed class ModuleQueue(string module) : INamed
         }
 
         return crashed;
+    }
+
+    private void Insert(Trigger trigger, Predicate<Trigger> isNewer)
+    {
+        SmallList<Trigger> newer = default;
+        while (ready.Count > 0 && ready[^1] is var last && isNewer(last))
+        {
+            newer.Add(last);
+            ready.RemoveAt(ready.Count - 1);
+        }
+        ready.Add(trigger);
+        for (var place = newer.Count - 1; place >= 0; place--) ready.Add(newer[place]);
     }
 }

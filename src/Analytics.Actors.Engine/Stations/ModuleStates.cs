@@ -52,7 +52,7 @@ internal sealed class ModuleStates
     /// <summary>Starts the retention when the station has lost its data, cancels it when data returns, and deletes the states when it ends.</summary>
     public void ReviewRetention(Station station, long nowMs)
     {
-        var isKept = IsEmpty || !station.Windows.IsEmpty || station.IsPaused;
+        var isKept = IsEmpty || !station.Windows.IsEmpty || station.IsPaused || station.HasModuleTimers;
         var expiresMs = isKept ? DueTimes.Never : Math.Min(ExpiresMs, nowMs + RetentionMs);
         if (expiresMs <= nowMs)
         {

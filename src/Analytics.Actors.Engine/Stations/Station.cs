@@ -6,6 +6,7 @@ using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Devices;
 using Analytics.Actors.Engine.Outputs;
+using Analytics.Actors.Engine.Stations.Items;
 using Analytics.Actors.Engine.Stations.Timers;
 
 namespace Analytics.Actors.Engine.Stations;
@@ -40,6 +41,14 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
 
     /// <summary>The private states of the station's modules; null if there are none and no deletion waits for a checkpoint.</summary>
     public ModuleStates? States { get; set; }
+
+    /// <summary>The timers that the station's modules have set; null if they have set none since the station was loaded.</summary>
+    public ModuleTimers? ModuleTimers { get; set; }
+
+    /// <summary>Null if the station's modules have sent no item.</summary>
+    public StationItems? Items { get; set; }
+
+    public bool HasModuleTimers => ModuleTimers is { All.Count: > 0 };
 
     /// <summary>The forecasts that wait for their actual values, and the scores, for each module that declares a forecast.</summary>
     public StationForecast[] Forecasts { get; set; } = [];
@@ -91,11 +100,11 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
 
     private bool HasChangedWindows => Windows.IsDirty || Device is { IsDirty: true };
 
-    private bool HasPendingWork => !Calls.IsIdle || Slots.HasWaiting;
+    private bool HasPendingWork => !Calls.IsIdle || Slots.HasWaiting || Items is { Unsent.Count: > 0 };
 
     private bool HasModuleState => States is { IsEmpty: false };
 
-    private bool IsActive => !Windows.IsEmpty || IsPaused || HasPendingWork;
+    private bool IsActive => !Windows.IsEmpty || IsPaused || HasPendingWork || HasModuleTimers;
 
     private bool IsDormant => !IsActive && Intervals.All.Count == 0;
 
@@ -115,6 +124,9 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
     /// <param name="source">The event of the record, which refers to the batches that the record has opened.</param>
     public void Apply(ReadOnlySpan<TopicItems> groups, in StationEvent source, long nowMs)
     {
+        if (HasModuleTimers && groups is [var first, ..])
+            ModuleTimers!.FireBefore(this, context.WindowContexts.Of(first.Topic).GroupClock, first.Event.TimestampMs, nowMs);
+        context.Items.EventIndex = source.Place.Index;
         var triggers = new WindowTriggers(this, groups, context.Buffers.PendingBatchesOf(source), nowMs);
         SmallList<int> withSlots = default, withSpans = default;
         var isWarm = true;
@@ -137,9 +149,9 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
         foreach (var index in withSlots) Receive(Windows.Of(this, groups[index].Topic), groups, index, ref triggers, ref withSpans, nowMs);
         triggers.Begin();
         foreach (var index in withSpans) StationSpans.Gather(this, Windows.Of(this, groups[index].Topic).Context, groups[index].Event, nowMs);
+        if (!groups.IsEmpty) Calls.Advance(this, nowMs);
+        context.Items.EventIndex = null;
         if (groups.IsEmpty) return;
-
-        Calls.Advance(this, nowMs);
         Intervals.Start(this, isWarm, nowMs);
         Calls.Start(this, nowMs);
     }
@@ -165,9 +177,10 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
         items[0] = item.WrittenMemory;
         var window = Windows.Of(this, output);
         var stationEvent = new StationEvent(
-            new SourcePartition(output.Name, 0, 0), new EventOffset(-1, 0, 0), window.Context.GroupClock.At(nowMs), items, default, default, null);
+            new SourcePartition(output.Name, 0, 0), new EventOffset(StationEvent.NoOffset, 0, 0), window.Context.GroupClock.At(nowMs), items, default, default, null);
         var change = Windows.Receive(this, window, stationEvent, nowMs);
         if (change.Changed) context.Outputs.ReportStored(id, output.Name);
+        if (change.Changed) Intervals.Start(this, isWarm: false, nowMs);
         if (!change.IsFault) StationSpans.Gather(this, window.Context, stationEvent, nowMs);
         items[0] = default;
         return change.Changed;
@@ -276,12 +289,14 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
         foreach (var running in Calls.CancelAll(this, reason, nowMs)) context.Calls.GiveUp(this, running);
         IsPaused = command == StationCommand.Pause;
         if (command == StationCommand.Forget) DeleteState(reason, nowMs);
+        ModuleTimers?.Review(this, nowMs);
     }
 
-    /// <summary>Deletes the private state of a module. A running call is repeated, because its outcome would bring the state back.</summary>
+    /// <summary>Deletes the private state and the timers of a module. A running call is repeated, because its outcome would bring the state back.</summary>
     public void ResetState(string module, long nowMs)
     {
         isDirty = true;
+        ModuleTimers.Cancel(this, module);
         if (States is null || States.Of(module).IsEmpty) return;
         States.Set(module, [], nowMs);
         States.ReviewRetention(this, nowMs);
@@ -336,6 +351,8 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
         Device?.Clear();
         Timers.Clear();
         States?.Clear(nowMs);
+        ModuleTimers.Cancel(this, null);
+        Items?.Listed.Clear();
         foreach (var queue in Calls.Queues.All) queue.ForgetOutcomes();
         context.Outputs.Recent.Forget(Id);
         DataRemoved(nowMs);

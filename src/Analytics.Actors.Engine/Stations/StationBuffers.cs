@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Engine.Outputs;
 
 namespace Analytics.Actors.Engine.Stations;
@@ -13,6 +14,9 @@ internal sealed class StationBuffers
 
     /// <summary>Holds the only item of the event that stores a result in its window.</summary>
     public ReadOnlyMemory<byte>[] ResultItem { get; } = new ReadOnlyMemory<byte>[1];
+
+    /// <summary>Receives the key of a re-keyed result.</summary>
+    public SplitRecord Split => field ??= new SplitRecord();
 
     /// <summary>Returns the batches that wait for an outcome of the event, with their modules. The span is valid until the next call.</summary>
     public ReadOnlySpan<(string Module, PendingBatch Batch)> PendingBatchesOf(in StationEvent part)

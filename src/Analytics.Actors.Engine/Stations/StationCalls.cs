@@ -6,6 +6,7 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Engine.Outputs;
+using Analytics.Actors.Engine.Stations.Items;
 using Analytics.Actors.Engine.Stations.Snapshots;
 
 namespace Analytics.Actors.Engine.Stations;
@@ -15,7 +16,7 @@ namespace Analytics.Actors.Engine.Stations;
 /// several modules. Each module is called at most once, after its dependencies have finished, and receives their outputs.
 /// </summary>
 /// <remarks>Invariant: calls of one module never overlap, and they start in trigger order.</remarks>
-internal struct StationCalls
+internal partial struct StationCalls
 {
     public const string PausedReason = "the station is paused";
     private const string NoOutputReason = "the module's dependencies returned no result";
@@ -74,12 +75,12 @@ internal struct StationCalls
         return queue;
     }
 
-    /// <summary>True if a call on this clock is about to produce a result that later inputs of the station contain.</summary>
+    /// <summary>True if a call on this clock is about to produce a result that later inputs of the station contain, or may set a timer.</summary>
     public readonly bool AwaitsResults(Station station, GroupClock clock)
     {
         var context = station.Context;
         foreach (var queue in queues.All)
-            if (queue.IsBusy && context.IsDependency(queue.Name, clock) && !context.Calls.Modules.IsSuspended(queue.Name)) return true;
+            if (queue.IsBusy && context.IsAwaited(queue.Name, clock) && !context.Calls.Modules.IsSuspended(queue.Name)) return true;
         return false;
     }
 
@@ -89,13 +90,15 @@ internal struct StationCalls
     /// <param name="recordMs">The timestamp of the record that is the cause, or the time of the timer.</param>
     /// <param name="traceParent">The trace context of the record that is the cause.</param>
     /// <param name="isTick">True for an interval. After a failed dependency, it leaves no dead letter, because it would leave one at every tick.</param>
+    /// <param name="timer">The name of the module's timer that is the cause.</param>
     public void Begin(
         Station station, ExecutionPlan plan, ReadOnlySpan<(string Module, PendingBatch Batch)> pending, CapturedTopic[] pinned,
         long recordMs, long nowMs,
-        EventSpan? span = null, string? traceParent = null, bool isTick = false)
+        EventSpan? span = null, string? traceParent = null, bool isTick = false, string? timer = null)
     {
         if (plan.IsEmpty && pending.Length == 0) return;
         var steps = plan.Steps;
+        var sequence = station.Context.Calls.NextTriggerId;
         var few = default(FewTriggers);
         var begun = steps.Length <= FewTriggers.Length ? few : new Trigger?[steps.Length].AsSpan();
         for (var index = 0; index < steps.Length; index++)
@@ -113,9 +116,13 @@ internal struct StationCalls
             var planned = awaited.Count;
             if (step.IsDirect || planned > 0) own = AwaitEarlier(station, plan, step, own, ref awaited, nowMs);
 
+            var cause = new Cause(timer is not null && step.IsDirect ? new CauseName(null, timer) : step.Cause, recordMs, ownSpan, traceParent)
+            {
+                Place = station.Context.Items.PlaceOf(station, step.Module.Name, sequence, timer is null ? null : recordMs, nowMs),
+            };
             var trigger = isTick && HasFailedDependency(step) ? Skip(station, step.Module, pending, NoOutputReason, nowMs)
-                : Fire(station, step, awaited, planned, pending, own, nowMs, ownSpan, traceParent);
-            trigger?.RecordMs = recordMs;
+                : Fire(station, step, awaited, planned, pending, own, cause, nowMs);
+            if (timer is not null && trigger is not null) Of(trigger.Module).MoveAhead(trigger);
             begun[index] = trigger;
         }
 
@@ -141,6 +148,7 @@ internal struct StationCalls
         {
             if (queue.WaitingCount > 0) CompleteWaiting(station, station.Context.Modules[queue.Name], queue, nowMs);
         }
+        while (station.ModuleTimers?.Review(station, nowMs) == true) SkipUntriggered(station, nowMs);
 
         StationForecast.Advance(station);
     }
@@ -189,6 +197,9 @@ internal struct StationCalls
         var module = station.Context.Modules[trigger.Module];
         var queue = Of(module.Name);
         if (trigger.HasDeletedState) (outcome, trigger.HasDeletedState) = (CallOutcome.Deferred, false);
+        if (queue.HasFailed is null || outcome.Effects is not null) station.Context.Calls.Modules.Returned(module.Name, outcome.Effects is not null);
+        var hasReturned = outcome.IsSuccess;
+        outcome = StationEffects.Check(station, module, trigger, outcome, nowMs);
         queue.Running = null;
         queue.IsStuck = !releases;
         queue.WaitUntilMs = nowMs + module.CallTimeoutMs + (outcome.Kind == CallOutcomeKind.Deferred ? DeferredWaitMs : 0);
@@ -199,7 +210,7 @@ internal struct StationCalls
         {
             outputs.Raise(new CallEnded(
                 outputs.Shard, station.Id, module.Name, outcome.Kind, outcome.Reason, isFinal,
-                trigger.Captured?.NodeTimeMs ?? nowMs) { Trigger = trigger.Id, Span = trigger.Span, InputTimeMs = trigger.Captured?.TimeMs ?? nowMs });
+                trigger.Captured?.NodeTimeMs ?? nowMs) { Trigger = trigger.Id, Span = trigger.Span, InputTimeMs = trigger.Captured?.TimeMs ?? nowMs, IsRefused = hasReturned && !outcome.IsSuccess });
         }
 
         if (!isFinal)
@@ -224,89 +235,12 @@ internal struct StationCalls
         }
     }
 
-    /// <summary>Reports no result for all pending calls. Returns the running calls, which keep their queues blocked.</summary>
-    public readonly IReadOnlyList<Trigger> CancelAll(Station station, string reason, long nowMs)
-    {
-        List<Trigger> running = [];
-        foreach (var queue in queues.All)
-        {
-            if (queue.Running is { } trigger)
-            {
-                running.Add(trigger);
-                queue.IsStuck = true;
-                queue.WaitUntilMs = nowMs + station.Context.Modules[queue.Name].CallTimeoutMs;
-            }
-
-            CancelQueue(station, queue, reason, nowMs);
-        }
-
-        return running;
-    }
-
-    /// <summary>Interrupts the running calls for a graceful stop. An interrupted call does not count as an attempt.</summary>
-    public readonly void Interrupt(Station station)
-    {
-        foreach (var queue in queues.All)
-        {
-            if (queue.Running is not { } trigger) continue;
-            AttemptPolicy.Interrupt(trigger);
-            queue.Running = null;
-            queue.PutBack(trigger);
-            station.CoreIsDirty = true;
-        }
-    }
-
-    /// <summary>
-    /// Resumes after recovery. Fails the triggers that crashed the process too often, and cancels those whose module was removed.
-    /// </summary>
-    public void Resume(Station station, long nowMs)
-    {
-        var modules = station.Context.Modules;
-        foreach (var queue in queues.All)
-        {
-            if (modules.ContainsKey(queue.Name)) continue;
-            CancelQueue(station, queue, "the module was removed or disabled", nowMs);
-            queues.Remove(queue.Name);
-            station.CoreIsDirty = true;
-        }
-
-        if (Count == 0) return;
-        var orphans = LinkDependents(station);
-        foreach (var queue in queues.All)
-        {
-            var module = modules[queue.Name];
-            // Checkpoints do not store the node's time, so the calls of a backlog count as waiting from now on.
-            foreach (var trigger in station.Context.ClockOf(module).BacklogFromMs > 0 ? queue.All : [])
-                if (trigger.Captured is { } input) trigger.Captured = input with { NodeTimeMs = nowMs };
-            foreach (var (trigger, reason) in queue.TakeCrashed(module)) Fail(station, module, trigger, reason, nowMs);
-        }
-
-        foreach (var trigger in orphans) Complete(station, modules[trigger.Module], Of(trigger.Module), trigger, nowMs);
-    }
-
-    // Returns the triggers that have waited only for calls whose module was removed.
-    private readonly List<Trigger> LinkDependents(Station station)
-    {
-        var modules = station.Context.Modules;
-        var awaiting = queues.Values.SelectMany(queue => queue.All).Where(trigger => trigger.IsAwaiting).ToList();
-        foreach (var trigger in awaiting)
-        {
-            foreach (var id in trigger.Awaits.ToList())
-            {
-                if (station.Context.Calls.TryFind(Math.Abs(id), out var before) && modules[trigger.Module].Topics.Contains(modules[before.Module].OutputTopic))
-                    before.Dependents.Add(trigger);
-                else trigger.Awaits.Remove(id);
-            }
-        }
-
-        return awaiting.FindAll(trigger => !trigger.IsAwaiting);
-    }
-
     /// <exception cref="ShapeException">The input cannot be built.</exception>
     public static ModuleInput InputOf(Station station, ModuleConfiguration module, Trigger trigger, long nowMs)
     {
         if (module.ReadsOwnOutput) trigger.Captured = Inputs.WithLastResult(station, module, trigger, nowMs);
-        return trigger.Captured!.ToModuleInput(station.Id, trigger.Span, station.States?.Of(module.Name) ?? default);
+        var cause = new CallCause(trigger.Cause, trigger.CauseMs, Math.Max(0, nowMs - trigger.CauseMs));
+        return trigger.Captured!.ToModuleInput(station.Id, trigger.Span, station.States?.Of(module.Name) ?? default, cause);
     }
 
     // Returns false if the input cannot be built. The call has then failed without running.
@@ -393,8 +327,7 @@ internal struct StationCalls
     // first `planned` ones have an earlier cause.
     private Trigger? Fire(
         Station station, PlanStep step, in SmallList<Trigger> awaited, int planned, ReadOnlySpan<(string Module, PendingBatch Batch)> pending,
-        CapturedTopic[] pinned,
-        long nowMs, EventSpan? span, string? traceParent)
+        CapturedTopic[] pinned, in Cause cause, long nowMs)
     {
         var module = step.Module;
         var context = station.Context;
@@ -402,8 +335,9 @@ internal struct StationCalls
         if (awaited.Count == 0 && !step.IsDirect) return Skip(station, module, pending, NoOutputReason, nowMs);
         // A module that is also called with an incomplete input starts its delay only after the awaited outputs have arrived.
         var skipsIncomplete = module.OnIncomplete == IncompletePolicy.Wait;
-        IReadOnlyList<string> missing = skipsIncomplete || awaited.Count == 0
-            ? Inputs.Missing(station, module, pinned, nowMs, awaited.Count > 0) : [];
+        var isOfTimer = cause.Name?.Timer is not null;
+        var checksInput = !isOfTimer && (skipsIncomplete || awaited.Count == 0);
+        IReadOnlyList<string> missing = checksInput ? Inputs.Missing(station, module, pinned, nowMs, awaited.Count > 0) : [];
         var staysIncomplete = missing.Count > 0 && (skipsIncomplete || Inputs.LacksResult(module, pinned, missing));
         // After a failure, the trigger becomes a dead letter, so that it can be replayed.
         if (staysIncomplete && !HasFailedDependency(step)) return Skip(station, module, pending, NotReady(missing), nowMs);
@@ -412,18 +346,21 @@ internal struct StationCalls
         var queue = Of(module.Name);
         // Earlier triggers that this cause has completed go first, because calls start in trigger order.
         CompleteWaiting(station, module, queue, nowMs);
-        var trigger = module.Coalesce == CoalescePolicy.Latest ? queue.Latest : null;
+        var trigger = module.Coalesce == CoalescePolicy.Latest && !isOfTimer ? queue.Latest : null;
         if (trigger?.Batches.Count >= HeldBatchesMax && context.Calls.Modules.Delayed.Contains(module.Name)) trigger = null;
         if (trigger is null)
         {
-            trigger = new Trigger(context.Calls.NextTrigger(), module.Name) { Span = span, IsPlanned = true };
+            trigger = new Trigger(context.Calls.NextTrigger(), module.Name) { Span = cause.Span, IsPlanned = true };
             context.Calls.Add(trigger, station);
         }
         else
         {
             queue.Remove(trigger);
+            context.Items.Untrack(station, trigger);
         }
-
+        trigger.Cause = cause.Name;
+        trigger.RecordMs = cause.TimeMs;
+        trigger.Place = cause.Place;
         foreach (ref readonly var entry in pending)
         {
             if (entry.Module != module.Name) continue;
@@ -431,7 +368,7 @@ internal struct StationCalls
             context.Outcomes.Linger.CallAdded(module.Name, entry.Batch, nowMs);
         }
 
-        trigger.AddTrace(traceParent);
+        trigger.AddTrace(cause.TraceParent);
         trigger.IsRequested |= step.IsDirect;
         trigger.Pinned = pinned;
         trigger.Captured = null;
@@ -505,6 +442,7 @@ internal struct StationCalls
         station.CoreIsDirty = true;
         station.Context.Calls.Measure(trigger);
         station.Context.Calls.Ready(module);
+        station.Context.Items.Track(station, trigger);
     }
 
     private void CompleteWaiting(Station station, ModuleConfiguration module, ModuleQueue queue, long nowMs)
@@ -528,6 +466,8 @@ internal struct StationCalls
 
             if (isDue) station.Context.Outputs.Raise(new TimerFired(station.Context.Outputs.Shard, "incomplete", station.Id));
             queue.EndWait(index--);
+            // The items of the call follow whatever has ended its wait.
+            trigger.Place = station.Context.Items.PlaceOf(station, module.Name, station.Context.Calls.NextTriggerId, null, nowMs);
             Capture(station, module, trigger, nowMs);
             Inputs.PinForDependents(station, trigger, nowMs);
         }
@@ -559,24 +499,15 @@ internal struct StationCalls
         return true;
     }
 
-    private static void CancelQueue(Station station, ModuleQueue queue, string reason, long nowMs)
-    {
-        foreach (var trigger in queue.TakeAll())
-        {
-            station.Context.Calls.Remove(trigger);
-            CallOutcomes.ReportNoResult(station, trigger, reason, nowMs);
-            station.CoreIsDirty = true;
-        }
-    }
-
     // Handles a final outcome: reports it, stores the output, and notifies the dependent triggers.
     private void Finish(Station station, ModuleConfiguration module, Trigger trigger, CallOutcome outcome, long nowMs, bool isAborted = false)
     {
         station.Context.Calls.Remove(trigger);
-        // A result that is too large to send is reported as an error, so it must leave the state unchanged too.
+        station.Context.Items.Untrack(station, trigger);
+        // A result that is too large to send is reported as an error, so it must have no effects either.
         var isTooLarge = station.Context.Outcomes.IsTooLarge(outcome.Json);
-        if (outcome is { Kind: CallOutcomeKind.Result or CallOutcomeKind.Nothing, State.IsEmpty: false } && !isTooLarge)
-            ModuleStates.Store(station, module.Name, outcome.State.Span, nowMs);
+        if (outcome.IsSuccess && !isTooLarge) StationEffects.Apply(station, module, trigger, outcome, nowMs);
+        station.ModuleTimers?.CallEnded(trigger);
         if (module.Forecast is not null && outcome.Kind == CallOutcomeKind.Result)
             StationForecast.Add(station, module, trigger, outcome, nowMs);
         var alone = CallOutcomes.Report(station, module, trigger, outcome, nowMs);
@@ -607,6 +538,7 @@ internal struct StationCalls
             var isSameCause = trigger.Awaits.Remove(finished.Id);
             if (!isSameCause && !trigger.Awaits.Remove(-finished.Id)) continue;
             var reader = context.Modules[trigger.Module];
+            if (finished.Place is { } place && trigger.Place?.Precedes(place) == true) trigger.Place = place;
             trigger.IsRequested |= isSameCause && isNew && context.Pipeline.Triggers(output.Name, reader);
             var needsThisResult = isSameCause || context.Pipeline.Plans.IsCoupled(reader, finished.Module);
             // A coalesced call that an earlier result has requested keeps that result, unless its input has data of the later record.
@@ -630,7 +562,7 @@ internal struct StationCalls
         station.CoreIsDirty = true;
         // Outcomes are reported in order, because dependents must see the result of an earlier call as the latest result.
         if (trigger.IsSkipped && queue.Skippable != trigger) return;
-        var missing = trigger.IsSkipped ? [] : Inputs.Missing(station, module, trigger.Pinned, nowMs);
+        var missing = trigger.IsSkipped || trigger.IsOfTimer ? [] : Inputs.Missing(station, module, trigger.Pinned, nowMs);
         if (!trigger.IsSkipped && missing.Count == 0)
         {
             Capture(station, module, trigger, nowMs);
@@ -671,6 +603,12 @@ internal struct StationCalls
             RecordMs = finished.RecordMs,
         }
         : finished.Batches is [{ IsHome: true } pending] ? pending : null;
+
+    /// <summary>What a new trigger takes from its cause.</summary>
+    private readonly record struct Cause(CauseName? Name, long TimeMs, EventSpan? Span, string? TraceParent)
+    {
+        public CallPlace? Place { get; init; }
+    }
 
     [InlineArray(Length)]
     private struct FewTriggers

@@ -7,6 +7,7 @@ using Analytics.Actors.Engine.Batches;
 using Analytics.Actors.Engine.Forecasts;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Routing;
+using Analytics.Actors.Engine.Stations.Items;
 using Analytics.Actors.Engine.Stations.Timers;
 
 namespace Analytics.Actors.Engine.Stations;
@@ -20,6 +21,7 @@ internal sealed class StationContext
     private readonly Dictionary<string, ExecutionPlan> plansByTopics = new(StringComparer.Ordinal);
     private readonly Dictionary<string, InputCache> inputCaches = new(StringComparer.Ordinal);
     private readonly StationTimers[] timers;
+    private readonly Dictionary<string, TopicConfiguration> rekeyed;
 
     public StationContext(
         ShardSettings settings, ShardOutputs outputs, OutcomeRouter outcomes, CallRegister calls, WindowContexts windowContexts,
@@ -34,7 +36,7 @@ internal sealed class StationContext
         WindowContexts = windowContexts;
         Globals = globals;
         IdleClocks = idleClocks;
-        WaitingTimers = new WaitingTimers(idleClocks);
+        WaitingTimers = new WaitingTimers(idleClocks, module => Items!.IsFull(module));
         timers = Array.ConvertAll(outputs.Clocks.All, _ => new StationTimers());
         HasDevices = pipeline.DeviceWindows.Count > 0;
         Derived = new DerivedItems(settings, outputs);
@@ -44,6 +46,10 @@ internal sealed class StationContext
         IntervalModules = Modules.Values.Where(module => module.IntervalMs is not null).ToList();
         ForecastModules = [.. Modules.Values.Where(module => module.Forecast is not null)];
         Scores = new ShardScores(pipeline);
+        // Each result is split like a record that consists of this item.
+        rekeyed = pipeline.Groups.ItemLinks.Where(link => pipeline.IsRekeyedOutput(link.Topic))
+            .ToDictionary(link => link.Module, link => pipeline.Topics[link.Topic] with { Envelope = [new EnvelopeForm(EnvelopeKind.Object)] });
+        Items = new ItemSender(this);
     }
 
     public PipelineConfiguration Pipeline { get; }
@@ -55,6 +61,10 @@ internal sealed class StationContext
     public IIdleClocks IdleClocks { get; }
     public WaitingTimers WaitingTimers { get; }
     public DerivedItems Derived { get; }
+    public ItemSender Items { get; }
+
+    public EffectRules EffectRules => field ??= new EffectRules(Pipeline, Outputs.Settings.RecordBytesMax, Outputs.Settings.TimestampAheadMaxMs);
+
     public StationBuffers Buffers { get; } = new();
 
     /// <summary>True if the pipeline has a lookup or a view of the device protocol, so that an actor can be a device.</summary>
@@ -89,14 +99,17 @@ internal sealed class StationContext
     public TopicConfiguration? OutputOf(ModuleConfiguration module) =>
         Pipeline.Plans.ReadersOf(module.OutputTopic).IsEmpty ? null : Pipeline.Topics[module.OutputTopic];
 
+    /// <summary>Returns the module's output topic if its results become items for other keys.</summary>
+    public TopicConfiguration? RekeyedOutputOf(ModuleConfiguration module) => rekeyed.Count == 0 ? null : rekeyed.GetValueOrDefault(module.Name);
+
     public GroupClock ClockOf(ModuleConfiguration module) => Outputs.Clocks.Of(module);
 
     /// <summary>Returns the queue of the timers that run on a clock.</summary>
     public StationTimers TimersOf(GroupClock clock) => timers[clock.Index];
 
-    /// <summary>True if the module runs on this clock and its results are an input of a module.</summary>
-    public bool IsDependency(string name, GroupClock clock) =>
-        Modules.TryGetValue(name, out var module) && OutputOf(module) is not null && ClockOf(module) == clock;
+    /// <summary>True if the module runs on this clock and its outcome may affect later calls, as the input of a module or through a timer.</summary>
+    public bool IsAwaited(string name, GroupClock clock) =>
+        Modules.TryGetValue(name, out var module) && (Calls.Modules.MaySetTimers(name) || OutputOf(module) is not null) && ClockOf(module) == clock;
 
     internal InputCache InputCacheOf(ModuleConfiguration module)
     {

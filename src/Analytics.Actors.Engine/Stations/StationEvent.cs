@@ -13,6 +13,11 @@ internal readonly record struct StationEvent(
     SourcePartition Source, EventOffset Place, long TimestampMs, ReadOnlyMemory<ReadOnlyMemory<byte>> Items, ReadOnlyMemory<BatchReference> Batches,
     ReadOnlyMemory<int> ItemIndexes, ReplayedFrom? Replay)
 {
+    /// <summary>The offset of an event that no record has supplied, such as the items of a module.</summary>
+    public const long NoOffset = -1;
+
+    public bool HasRecord => Place.Offset != NoOffset;
+
     /// <summary>True if the station id comes only from the record's key.</summary>
     public bool IsOfKey { get; init; }
 

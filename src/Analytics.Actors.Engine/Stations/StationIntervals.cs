@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Engine.Outputs;
@@ -37,16 +38,17 @@ internal struct StationIntervals
 
     public void Clear() => intervals.Clear();
 
-    /// <summary>Starts the timers that the station lacks. The first live record starts the suspended timers.</summary>
+    /// <summary>Starts the timers of the modules for which the station has data. The first live record starts the suspended timers.</summary>
     public void Start(Station station, bool isWarm, long nowMs)
     {
         if (IsSuspended && !isWarm) intervals.Clear();
-        // The first station event starts all timers, and recovery removes obsolete ones. Equal counts therefore mean that no timer is missing.
+        // Recovery removes obsolete timers, so equal counts mean that no timer is missing.
         if (intervals.Count == station.Context.IntervalModules.Count) return;
         var suspends = isWarm && (intervals.Count == 0 || IsSuspended);
-        foreach (var module in station.Context.IntervalModules)
+        for (var index = 0; index < station.Context.IntervalModules.Count; index++)
         {
-            if (intervals.ContainsKey(module.Name)) continue;
+            var module = station.Context.IntervalModules[index];
+            if (intervals.ContainsKey(module.Name) || !HasData(station, module, null)) continue;
             intervals.Set(new Interval(module.Name, suspends ? DueTimes.Never : nowMs + module.IntervalMs!.Value));
             station.CoreIsDirty = true;
         }
@@ -58,17 +60,22 @@ internal struct StationIntervals
         foreach (var (module, due) in intervals.All)
         {
             if (due > nowMs || !context.Modules.TryGetValue(module, out var configuration) || configuration.IntervalMs is not { } length) continue;
-            // Right after a takeover, the clock still has the time of the last record, which can be days ago.
-            var clock = context.ClockOf(configuration);
-            if (clock.State == ClockPhase.Starting)
+            // The result would pass for the present one.
+            if (!context.IdleClocks.IsUpToDate(configuration, nowMs) || context.Items.IsFull(configuration))
             {
                 postponedUntilMs = nowMs + WindowTimers.RecheckMs;
+                continue;
+            }
+            station.CoreIsDirty = true;
+            var clock = context.ClockOf(configuration);
+            if (!HasData(station, configuration, clock.Use(nowMs)))
+            {
+                intervals.Remove(module);
                 continue;
             }
 
             context.Outputs.Raise(new TimerFired(context.Outputs.Shard, "interval", station.Id));
             intervals.Set(new Interval(module, nowMs + length));
-            station.CoreIsDirty = true;
             // A call from an earlier interval that has not started also serves this interval. Otherwise calls would pile up behind a stuck call.
             if (station.Calls.Of(module).Latest is { Batches.Count: 0 }) continue;
             station.Calls.Begin(station, context.Pipeline.Plans.OfModule(configuration.Name), [], [], clock.At(nowMs), nowMs, isTick: true);
@@ -97,5 +104,21 @@ internal struct StationIntervals
             intervals.Remove(name);
             station.CoreIsDirty = true;
         }
+    }
+
+    // A global topic counts only for a module without other topics, and a module's own result does not keep it running.
+    private static bool HasData(Station station, ModuleConfiguration module, long? clockMs)
+    {
+        var hasOwnTopics = false;
+        for (var index = 0; index < module.Topics.Count; index++)
+        {
+            var topic = module.Topics[index];
+            if (topic == module.OutputTopic || station.Context.Pipeline.Topics[topic].Scope == TopicScope.Global) continue;
+            hasOwnTopics = true;
+            var window = station.Windows.Find(topic);
+            if (clockMs is { } timeMs) window?.Age(timeMs);
+            if (window is { IsEmpty: false }) return true;
+        }
+        return !hasOwnTopics;
     }
 }

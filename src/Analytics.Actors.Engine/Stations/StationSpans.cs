@@ -14,13 +14,17 @@ internal static class StationSpans
     /// <summary>Adds the items that a topic's own window has received to the span windows of that topic.</summary>
     public static void Gather(Station station, WindowContext source, in StationEvent stationEvent, long nowMs)
     {
+        if (source.Spans.Length == 0) return;
+        // A device that leaves its station was there during the earlier spans.
+        var entries = source.Topic.Shape != ShapeKind.Devices ? stationEvent
+            : stationEvent with { Items = Array.FindAll(stationEvent.Items.ToArray(), item => !DeviceCode.IsRemoval(item.Span)) };
         var isChanged = false;
         foreach (var topic in source.Spans)
         {
             var window = station.Windows.Of(station, topic);
             // The fields of a plain record have been located already.
             window.Context.ShareFastReader(source.FastReader);
-            isChanged |= station.Windows.Receive(station, window, stationEvent, nowMs).Changed;
+            isChanged |= station.Windows.Receive(station, window, entries, nowMs).Changed;
             window.Context.ShareFastReader(null);
         }
 

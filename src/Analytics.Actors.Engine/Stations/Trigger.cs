@@ -1,7 +1,9 @@
 using System.Runtime.CompilerServices;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Engine.Outputs;
+using Analytics.Actors.Engine.Stations.Items;
 
 namespace Analytics.Actors.Engine.Stations;
 
@@ -61,12 +63,24 @@ internal sealed class Trigger(long id, string module)
 
     /// <summary>
     /// The timestamp of the last record that triggered the call, or the time of the timer, in ms; 0 or less if unknown. It is persisted
-    /// only if no batch waits, because each batch has the timestamp of its own record.
+    /// only if it differs from the timestamp of the last batch.
     /// </summary>
     public long RecordMs { get; set; }
 
     /// <summary><see cref="RecordMs"/>, also for a trigger that was loaded from the store; null if it is unknown.</summary>
     public long? KnownRecordMs => RecordMs > 0 ? RecordMs : batches is [.., { RecordMs: > 0 } last] ? last.RecordMs : null;
+
+    /// <summary>The time of the record or timer, or else of the input.</summary>
+    public long CauseMs => KnownRecordMs ?? Captured?.TimeMs ?? 0;
+
+    /// <summary>Null for an interval, for an event-time window, and for a call that release 0.10 has stored.</summary>
+    public CauseName? Cause { get; set; }
+
+    /// <summary>True for the call of a module's own timer. It is never coalesced, and needs no complete input.</summary>
+    public bool IsOfTimer => Cause?.Timer is not null;
+
+    /// <summary>Set if the module or one of its dependents sends items.</summary>
+    public CallPlace? Place { get; set; }
 
     /// <summary>The counter that includes the current attempt, or null if no attempt is running.</summary>
     public RunningCalls? RunningIn { get; set; }
@@ -139,6 +153,9 @@ internal sealed class Trigger(long id, string module)
     /// The trace contexts of the records that triggered the call. A context is persisted only if a batch waits for its record.
     /// </summary>
     public TraceParents Traces => traces;
+
+    /// <summary>True if a timer with this due time may still be called before this call.</summary>
+    public bool FollowsTimer(long dueMs) => Attempts == 0 && !IsOfTimer && KnownRecordMs >= dueMs;
 
     /// <summary>Adds a batch that waits for the outcome.</summary>
     public void AddBatch(in PendingBatch batch)

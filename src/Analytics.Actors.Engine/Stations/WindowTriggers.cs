@@ -67,6 +67,8 @@ internal ref struct WindowTriggers(
     private static string SkipReasonOf(TopicWindow window, in WindowChange change) =>
         change.Rejected is [var rejected, ..] ? $"invalid: {rejected.Reason}" : window.SkipReason;
 
+    private readonly bool HasRecordBatches(TopicWindow window, int group) => window.Topic.BatchesByRecord && groups[group].Event.HasRecord;
+
     private void Merge(TopicWindow window, int group)
     {
         if (window.Context.ExecutionPlan.IsEmpty) return;
@@ -80,7 +82,7 @@ internal ref struct WindowTriggers(
             (topics ??= [first.Topic.Name]).Add(window.Topic.Name);
         }
 
-        if (group == NoGroup || !window.Topic.BatchesByRecord) withoutBatch ??= window;
+        if (group == NoGroup || !HasRecordBatches(window, group)) withoutBatch ??= window;
     }
 
     private void AddSlots(TopicWindow window, in WindowChange change, int group)
@@ -88,7 +90,7 @@ internal ref struct WindowTriggers(
         ref readonly var stationEvent = ref groups[group].Event;
         var plan = window.Context.ExecutionPlan;
         var own = TakeBatchesOf(plan);
-        if (!window.Topic.BatchesByRecord && !stationEvent.IsWarm) own = WithOwnBatch(plan, own, window, group);
+        if (!HasRecordBatches(window, group) && !stationEvent.IsWarm) own = WithOwnBatch(plan, own, window, group);
         if (!change.Changed) ReportNoResult(own, SkipReasonOf(window, change));
         else if (!own.IsEmpty) station.Slots.Add(station, window.Topic.Name, change.LastSlot, own);
 

@@ -70,7 +70,7 @@ internal sealed class LocalModules : IAsyncDisposable
         foreach (var python in ByName.Values.OfType<PythonModule>())
         {
             await LoadFailureAsync(python, cancellation).ConfigureAwait(false);
-            if (python.Workers.Code is { } code) (code.TakesState ? stateful : stateless).Add(python.Name);
+            if (python.Workers.Code is { } code) (code.TakesState || code.TakesCall ? stateful : stateless).Add(python.Name);
         }
 
         foreach (var (name, module) in ByName)

@@ -9,7 +9,7 @@ namespace Analytics.Actors.Node.Offline;
 internal static class OfflineModules
 {
     /// <summary>
-    /// Returns the pipeline in which only these modules and the enabled modules whose results they read are enabled, without needless batch handlers.
+    /// Returns the pipeline in which only these modules and the enabled modules whose results or items they read are enabled, without needless batch handlers.
     /// </summary>
     /// <param name="withDependencies">False if the inputs are already complete, so that no other module has to run.</param>
     public static PipelineConfiguration Only(PipelineConfiguration pipeline, IReadOnlyCollection<string> modules, bool withDependencies = true)
@@ -17,8 +17,8 @@ internal static class OfflineModules
         var needed = modules.ToHashSet(StringComparer.Ordinal);
         for (var open = new Stack<string>(needed); withDependencies && open.TryPop(out var name);)
         {
-            foreach (var topic in pipeline.Modules[name].Topics)
-                if (pipeline.Topics[topic].OutputOf is { } source && pipeline.Modules[source].Enabled && needed.Add(source)) open.Push(source);
+            foreach (var source in pipeline.Modules[name].Topics.SelectMany(topic => pipeline.Topics[topic].Writers))
+                if (pipeline.Modules[source].Enabled && needed.Add(source)) open.Push(source);
         }
 
         var selected = new OrderedDictionary<string, ModuleConfiguration>(StringComparer.Ordinal);
@@ -26,9 +26,9 @@ internal static class OfflineModules
         return WithoutHandlers(pipeline with { Modules = selected }, modules);
     }
 
-    /// <summary>Returns true if an enabled module reads this module's results. The reader can be the module itself.</summary>
+    /// <summary>Returns true if an enabled module reads this module's results or items. The reader can be the module itself.</summary>
     public static bool HasReader(PipelineConfiguration pipeline, string module) =>
-        pipeline.Modules.Values.Any(reader => reader.Enabled && reader.Topics.Any(topic => pipeline.Topics[topic].OutputOf == module));
+        pipeline.Modules.Values.Any(reader => reader.Enabled && reader.Topics.Any(topic => pipeline.Topics[topic].Writers.Contains(module)));
 
     /// <summary>Returns the pipeline with one module disabled, so that its code is not loaded.</summary>
     public static PipelineConfiguration Without(PipelineConfiguration pipeline, string name) => pipeline with

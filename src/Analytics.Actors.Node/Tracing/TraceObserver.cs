@@ -132,6 +132,25 @@ internal sealed class TraceObserver(
                     $"The station ids {id} and {firstSpellings[id]} differ only in letter case and are two stations. "
                         + "Set \"stationIdCase\" to \"upper\" or \"lower\" in the pipeline to treat them as one."));
                 break;
+            case CallEnded { IsRefused: true, IsFinal: true } refused:
+                Print("failed", ("module", refused.Module), ("station", refused.Station), ("reason", refused.Reason));
+                break;
+            case ItemsSent sent:
+                foreach (var item in sent.Items)
+                    Print("item", ("module", sent.Module), ("station", sent.Station), ("topic", sent.Topic), ("key", item.Key), ("value", item.Json));
+                break;
+            case TimerChanged { DueMs: { } dueMs } set:
+                Print("timer-set", ("module", set.Module), ("station", set.Station), ("name", set.Name), ("due", dueMs));
+                break;
+            case TimerChanged canceled:
+                Print("timer-canceled", ("module", canceled.Module), ("station", canceled.Station), ("name", canceled.Name));
+                break;
+            case KeyForgotten forgotten:
+                Print("forgotten", ("module", forgotten.Module), ("station", forgotten.Station));
+                break;
+            case TimerFired { Module: { } module, Name: { } name } fired:
+                Print("timer", ("kind", fired.Kind), ("entity", fired.Entity), ("time", runner.NowMs), ("module", module), ("name", name));
+                break;
             case TimerFired fired:
                 Print("timer", ("kind", fired.Kind), ("entity", fired.Entity), ("time", runner.NowMs));
                 break;

@@ -13,16 +13,17 @@ internal static class GroupMessages
     private const int EntryHeaderBytes = 5;
 
     /// <summary>Returns the length and the bytes of each station's state, or nothing if no station has a state.</summary>
-    public static ReadOnlySpan<byte> StatesOf(IReadOnlyList<ModuleInput> inputs)
+    public static ReadOnlySpan<byte> StatesOf(IReadOnlyList<ModuleInput> inputs, bool withCause)
     {
         var bytes = inputs.Sum(input => input.State.Length);
-        if (bytes == 0) return default;
+        if (bytes == 0 && !withCause) return default;
         var states = new ArrayBufferWriter<byte>(bytes + (inputs.Count * sizeof(int)));
         foreach (var input in inputs)
         {
-            BinaryPrimitives.WriteInt32LittleEndian(states.GetSpan(sizeof(int)), input.State.Length);
+            var state = WorkerMessages.StateOf(input, withCause);
+            BinaryPrimitives.WriteInt32LittleEndian(states.GetSpan(sizeof(int)), state.Length);
             states.Advance(sizeof(int));
-            states.Write(input.State.Span);
+            states.Write(state);
         }
 
         return states.WrittenSpan;

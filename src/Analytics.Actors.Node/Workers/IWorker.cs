@@ -5,6 +5,9 @@ namespace Analytics.Actors.Node.Workers;
 /// <summary>A worker process that runs the calls of one module. Messages to it are sent in order and never block the sender.</summary>
 internal interface IWorker
 {
+    /// <summary>Tells the worker's side in the node what its process has loaded, before the first call.</summary>
+    void Loaded(LoadedCode code) { }
+
     /// <summary>The process id, or 0 until the process has started.</summary>
     int ProcessId { get; }
 

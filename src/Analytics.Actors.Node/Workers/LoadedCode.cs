@@ -16,6 +16,9 @@ internal sealed record LoadedCode(string Version, string? Python, string? Label,
     /// <summary>True if the function receives the private state.</summary>
     public bool TakesState { get; private init; }
 
+    /// <summary>True if the function receives the context of its call.</summary>
+    public bool TakesCall { get; private init; }
+
     /// <summary>The versions of the imported libraries by name. Only the processes of a rehearsal report them.</summary>
     public Dictionary<string, string> Libraries { get; private init; } = [];
 
@@ -34,6 +37,7 @@ internal sealed record LoadedCode(string Version, string? Python, string? Label,
             UnusedSettings = report.TryGetProperty("unusedSettings", out var unused) ? [.. unused.EnumerateArray().Select(key => key.GetString()!)] : [],
             Libraries = report.TryGetProperty("libraries", out var libraries) ? libraries.Deserialize<Dictionary<string, string>>()! : [],
             TakesState = report.TryGetProperty("takesState", out var takesState) && takesState.GetBoolean(),
+            TakesCall = report.TryGetProperty("takesCall", out var takesCall) && takesCall.GetBoolean(),
         };
     }
 }

@@ -274,6 +274,7 @@ internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsy
                         failure = null;
                         var ready = LoadedCode.Parse(message.Payload);
                         log.Ready(worker.ProcessId, ready, code);
+                        worker.Loaded(ready);
                         code = ready;
                         slot.Version = ready.Version;
                         loaded.TrySetResult(null);

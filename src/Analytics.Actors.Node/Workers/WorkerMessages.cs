@@ -18,7 +18,11 @@ internal enum WorkerReply : byte { Ready, Failed, Result, Nothing, Error, Return
 /// <param name="Inputs">The inputs of a vectorized call, instead of <paramref name="Input"/>.</param>
 internal readonly record struct WorkerTask(
     WorkerRequest Kind, uint Number = 0, ModuleInput? Input = null, byte[]? Definition = null, string? TraceParent = null,
-    IReadOnlyList<ModuleInput>? Inputs = null);
+    IReadOnlyList<ModuleInput>? Inputs = null)
+{
+    /// <summary>True if the worker's module takes the context of its call.</summary>
+    public bool WithCause { get; init; }
+}
 
 /// <summary>One message from a worker.</summary>
 /// <param name="Number">The number of the call, or 0 if the message does not concern a call.</param>
@@ -28,26 +32,30 @@ internal readonly record struct WorkerMessage(WorkerReply Kind, uint Number, byt
     /// <summary>The module's new private state. Empty if the call did not change it.</summary>
     public ReadOnlyMemory<byte> State { get; init; }
 
+    /// <inheritdoc cref="CallOutcome.Effects"/>
+    public CallEffects? Effects { get; init; }
+
     /// <summary>Returns what the module returned. The payload of <see cref="WorkerReply.Nothing"/> is the module's reason, and may be empty.</summary>
     public ModuleResult ToResult()
     {
         var hasReason = Kind == WorkerReply.Nothing && Payload.Length > 0;
         var result = hasReason ? ModuleResult.NoResult(Encoding.UTF8.GetString(Payload)) : ModuleResult.FromJson(Payload);
-        return State.IsEmpty ? result : result.WithState(State);
+        return result.WithState(State) with { Effects = Effects };
     }
 }
 
 /// <summary>
 /// Encodes and decodes the messages on a worker's pipes. The header has the message type (1 byte), the call number, the call's duration in
 /// microseconds (only in messages from a worker) and the payload length. Each number is 4 bytes, little-endian. If the type has the flag
-/// <see cref="HasState"/>, the payload begins with the length and the bytes of the private state.
+/// <see cref="HasState"/>, the payload begins with the length and the bytes of the private state. With <see cref="HasEffects"/>, the length and
+/// the JSON of <see cref="CallEffects"/> precede that.
 /// </summary>
 internal static class WorkerMessages
 {
     private const int ReadBytes = 65_536, KeptReadBytesMax = 1_048_576;
     private const int HeaderBytes = 9;
     private const int ReplyHeaderBytes = 13;
-    private const byte HasState = 0x80;
+    private const byte HasState = 0x80, HasEffects = 0x40, Flags = HasState | HasEffects;
 
     // The configurable record size limit restricts results. This limit only distinguishes a corrupt stream from a long message.
     private const int PayloadMax = 1_100_000_000;
@@ -59,7 +67,8 @@ internal static class WorkerMessages
         var begin = buffer.WrittenCount;
         buffer.GetSpan(HeaderBytes)[..HeaderBytes].Clear();
         buffer.Advance(HeaderBytes);
-        var state = task.Inputs is not null ? GroupMessages.StatesOf(task.Inputs) : task.Input is null ? default : task.Input.State.Span;
+        var state = task.Inputs is not null ? GroupMessages.StatesOf(task.Inputs, task.WithCause)
+            : task.Input is null ? default : StateOf(task.Input, task.WithCause);
         if (!state.IsEmpty)
         {
             BinaryPrimitives.WriteInt32LittleEndian(buffer.GetSpan(sizeof(int)), state.Length);
@@ -76,6 +85,21 @@ internal static class WorkerMessages
         header[0] = (byte)((byte)task.Kind | (state.IsEmpty ? 0 : HasState));
         BinaryPrimitives.WriteUInt32LittleEndian(header[1..], task.Number);
         BinaryPrimitives.WriteInt32LittleEndian(header[5..], buffer.WrittenCount - begin - HeaderBytes);
+    }
+
+    /// <summary>Returns the private state. The cause precedes it as one line of JSON.</summary>
+    public static ReadOnlySpan<byte> StateOf(ModuleInput input, bool withCause)
+    {
+        if (!withCause) return input.State.Span;
+        var cause = input.Cause;
+        var line = ResultWriter.Write(json =>
+        {
+            json.WriteNumber("time", cause.TimeMs);
+            json.WriteNumber("lag", cause.LagMs);
+            json.WriteString("topic", cause.Topic);
+            json.WriteString("timer", cause.Timer);
+        });
+        return (byte[])[.. line, (byte)'\n', .. input.State.Span];
     }
 
     private static void Write(ModuleInput input, ArrayFields? arrays, ArrayBufferWriter<byte> to)
@@ -101,7 +125,7 @@ internal static class WorkerMessages
             {
                 var header = buffer.AsSpan(begin);
                 var length = BinaryPrimitives.ReadUInt32LittleEndian(header[9..]);
-                if ((header[0] & ~HasState) > (byte)WorkerReply.CleanupFailed || length > PayloadMax) throw Invalid();
+                if ((header[0] & ~Flags) > (byte)WorkerReply.CleanupFailed || length > PayloadMax) throw Invalid();
                 needed = ReplyHeaderBytes + (int)length;
                 if (end - begin < needed) break;
                 messages.Add(Decode(header[..needed]));
@@ -131,8 +155,9 @@ internal static class WorkerMessages
     {
         byte[] call = isEntry ? [] : [.. Bytes(message.Number), .. Bytes((uint)Math.Min(uint.MaxValue, message.Ran.TotalMicroseconds))];
         byte[] state = message.State.IsEmpty ? [] : [.. Bytes((uint)message.State.Length), .. message.State.Span];
-        var kind = (byte)((byte)message.Kind | (state.Length == 0 ? 0 : HasState));
-        return [kind, .. call, .. Bytes((uint)(state.Length + message.Payload.Length)), .. state, .. message.Payload];
+        byte[] effects = message.Effects?.ToJson() is { } json ? [.. Bytes((uint)json.Length), .. json] : [];
+        var kind = (byte)((byte)message.Kind | (state.Length == 0 ? 0 : HasState) | (effects.Length == 0 ? 0 : HasEffects));
+        return [kind, .. call, .. Bytes((uint)(effects.Length + state.Length + message.Payload.Length)), .. effects, .. state, .. message.Payload];
 
         static byte[] Bytes(uint number) => [(byte)number, (byte)(number >> 8), (byte)(number >> 16), (byte)(number >> 24)];
     }
@@ -140,17 +165,26 @@ internal static class WorkerMessages
     /// <summary>Decodes a message type and its payload. Returns null if the payload is malformed.</summary>
     public static WorkerMessage? Decode(byte kind, ReadOnlySpan<byte> payload)
     {
-        byte[]? state = null;
-        if ((kind & HasState) != 0)
+        CallEffects? effects = null;
+        if ((kind & HasEffects) != 0)
         {
-            if (!BinaryPrimitives.TryReadInt32LittleEndian(payload, out var length) || length < 0 || length > payload.Length - sizeof(int)) return null;
-            state = payload.Slice(sizeof(int), length).ToArray();
-            payload = payload[(sizeof(int) + length)..];
+            effects = TryTakePart(ref payload, out var json) ? CallEffects.Parse(json) : null;
+            if (effects is null) return null;
         }
-
-        var reply = (WorkerReply)(kind & ~HasState);
+        ReadOnlySpan<byte> state = default;
+        if ((kind & HasState) != 0 && !TryTakePart(ref payload, out state)) return null;
+        var reply = (WorkerReply)(kind & ~Flags);
         var content = reply == WorkerReply.Result && ArrayResult.HasArrays(payload) ? ArrayResult.ToJson(payload) : payload.ToArray();
-        return content is null ? null : new WorkerMessage(reply, 0, content) { State = state };
+        return content is null ? null : new WorkerMessage(reply, 0, content) { State = state.ToArray(), Effects = effects };
+    }
+
+    private static bool TryTakePart(scoped ref ReadOnlySpan<byte> payload, out ReadOnlySpan<byte> part)
+    {
+        part = default;
+        if (!BinaryPrimitives.TryReadInt32LittleEndian(payload, out var length) || length < 0 || length > payload.Length - sizeof(int)) return false;
+        part = payload.Slice(sizeof(int), length);
+        payload = payload[(sizeof(int) + length)..];
+        return true;
     }
 
     private static WorkerMessage Decode(ReadOnlySpan<byte> message) => (Decode(message[0], message[ReplyHeaderBytes..]) ?? throw Invalid()) with

@@ -52,7 +52,7 @@ internal class WorkerModule : IExecutorModule, IRenewable, IAsyncDisposable
     private static ModuleResult ResultOf(in CallOutcome outcome)
     {
         var result = outcome.Kind == CallOutcomeKind.Nothing ? ModuleResult.NoResult(outcome.Reason) : ModuleResult.FromJson(outcome.Json);
-        return (outcome.State.IsEmpty ? result : result.WithState(outcome.State)) with { Version = outcome.Version };
+        return result.WithState(outcome.State) with { Version = outcome.Version, Effects = outcome.Effects };
     }
 }
 

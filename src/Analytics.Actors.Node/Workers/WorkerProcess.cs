@@ -33,6 +33,7 @@ internal sealed partial class WorkerProcess : IWorker
     private readonly ProcessStartInfo start;
     private readonly IWorkerListener listener;
     private readonly Action<ArrayBufferWriter<byte>, WorkerTask> encode;
+    private volatile bool takesCall;
     private readonly object gate = new();
     private readonly Queue<string> lastLines = new();
     private readonly long oomKillsBefore = Memory.OomKills;
@@ -94,6 +95,8 @@ internal sealed partial class WorkerProcess : IWorker
     }
 
     public void Cancel(uint number) => Send(new WorkerTask(WorkerRequest.Cancel, number));
+
+    public void Loaded(LoadedCode code) => takesCall = code.TakesCall;
 
     public void Recall() => Send(new WorkerTask(WorkerRequest.Recall));
 
@@ -228,7 +231,7 @@ internal sealed partial class WorkerProcess : IWorker
 
                 foreach (var task in taken)
                 {
-                    encode(buffer, task);
+                    encode(buffer, task with { WithCause = takesCall });
                     if (buffer.WrittenCount >= PieceBytes) Flush();
                 }
 

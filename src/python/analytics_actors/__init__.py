@@ -11,10 +11,10 @@ A module is a function of one station::
 It may be ``async``. It returns a JSON object (a dict, a dataclass; values of numpy and pandas included), or for no
 result ``NoResult("reason")`` or None; raising is an error, which is retried. A third parameter named ``settings`` gets the module's settings of the
 pipeline file; where it is annotated with a dataclass, they are checked against that. A parameter named ``state`` gets the
-station's private state: see ``State``. A function ``load(settings)`` in the same file runs once in each process, before the first call.
-A function ``unload()`` runs after the last call.
+station's private state: see ``State``. A parameter named ``call`` sets timers and sends items: see ``CallContext``.
+A function ``load(settings)`` in the same file runs once in each process, before the first call. A function ``unload()`` runs after the last call.
 
-A module with ``"vectorized": true`` is a function of many stations. Its ``state`` is a ``dict[str, State]`` by station id::
+A module with ``"vectorized": true`` is a function of many stations. Its ``state`` and its ``call`` are dicts by station id::
 
     def forecast(inputs: dict[str, ModuleInput]) -> dict[str, Outcome]: ...
 
@@ -29,9 +29,10 @@ from contextvars import ContextVar
 from dataclasses import dataclass
 from typing import Annotated, Any, Dict, List, Optional, TypedDict, Union
 
+from .call import CallContext, SentItem
 from .rehearsal import is_rehearsal
 
-__all__ = ["DataQuality", "ModuleInput", "NoResult", "Outcome", "State", "StationResult", "is_rehearsal", "traceparent"]
+__all__ = ["CallContext", "DataQuality", "ModuleInput", "NoResult", "Outcome", "SentItem", "State", "StationResult", "is_rehearsal", "traceparent"]
 __version__ = "0.11.0"
 
 #: The private state of one station: a dict that the module changes in place. The node saves it when the call returns, and never uploads it.

@@ -12,6 +12,7 @@ from typing import Any, Callable, Dict, List, Mapping, Optional
 from . import process
 from .arrays import require_numpy
 from .awaitables import then
+from .call import attach_effects, split_context
 from .contexts import run_in_current_context
 from .groups import GroupFunction, reject_group_signature, require_group_signature
 from .handlers import SettingsReader, bind_handler, require_handler
@@ -67,16 +68,18 @@ def load_module(definition: Mapping[str, Any], folder: str) -> LoadedModule:
     signature = signature_of(function)
     is_vectorized = definition["vectorized"]
     takes_state = not is_handler and _takes_state(function, signature, 1 if is_vectorized else 2, hints)
+    takes_call = not is_handler and _takes_call(signature, 1 if is_vectorized else 2, hints)
+    per_call = {name: None for name, is_taken in (("state", takes_state), ("call", takes_call)) if is_taken}
     keywords: Dict[str, Any] = {}
     if _takes_settings(signature, settings):
         keywords["settings"] = None
     if is_handler:
         require_handler(function, signature, keywords)
     elif is_vectorized:
-        require_group_signature(function, signature, {**keywords, "state": None} if takes_state else keywords)
+        require_group_signature(function, signature, {**keywords, **per_call})
     else:
         reject_group_signature(function, signature)
-        _require_callable(function, signature, {**keywords, "state": None} if takes_state else keywords)
+        _require_callable(function, signature, {**keywords, **per_call})
     hook_takes_settings = hook is not None and bool(_parameters(hook))
     if keywords:
         keywords["settings"] = reader.build(declared(function))
@@ -96,7 +99,9 @@ def load_module(definition: Mapping[str, Any], folder: str) -> LoadedModule:
     if is_handler:
         call = bind_handler(function, signature, keywords)
     elif is_vectorized:
-        call = GroupFunction(function, keywords, takes_state, definition["stateBytesMax"], folder).call
+        call = GroupFunction(function, keywords, takes_state, takes_call, definition["stateBytesMax"], folder).call
+    elif takes_call:
+        call = _bind_call(function, keywords, takes_state, definition["stateBytesMax"])
     else:
         call = _bind_state(function, keywords, definition["stateBytesMax"]) if takes_state else _bind(function, keywords)
     label = getattr(module, "__version__", None)
@@ -114,6 +119,7 @@ def load_module(definition: Mapping[str, Any], folder: str) -> LoadedModule:
         "hints": hints,
         "libraries": libraries,
         "takesState": takes_state,
+        "takesCall": takes_call,
         "unusedSettings": sorted(reader.unused),
     }, unload)
 
@@ -186,18 +192,35 @@ def _takes_settings(signature: Optional[inspect.Signature], settings: Optional[M
     return "settings" in signature.parameters or (has_keywords and settings is not None)
 
 
-def _takes_state(function: Function, signature: Optional[inspect.Signature], positional: int, hints: List[str]) -> bool:
+def _keyword(signature: Optional[inspect.Signature], name: str, positional: int) -> Optional[inspect.Parameter]:
     for index, parameter in enumerate(signature.parameters.values() if signature else ()):
         # The first positional parameters receive the station id and the input, or the inputs, whatever their names are.
         is_keyword = parameter.kind is parameter.KEYWORD_ONLY or (parameter.kind is parameter.POSITIONAL_OR_KEYWORD and index >= positional)
-        if parameter.name != "state" or not is_keyword:
-            continue
-        if is_state(parameter, function):
-            return True
-        if parameter.default is None or isinstance(parameter.default, dict):
-            hints.append(
-                "the parameter \"state\" has a default value, so it does not receive the private state. "
-                "To receive the state, remove the default value or annotate the parameter with analytics_actors.State")
+        if parameter.name == name and is_keyword:
+            return parameter
+    return None
+
+
+def _takes_state(function: Function, signature: Optional[inspect.Signature], positional: int, hints: List[str]) -> bool:
+    parameter = _keyword(signature, "state", positional)
+    if parameter is None or is_state(parameter, function):
+        return parameter is not None
+    if parameter.default is None or isinstance(parameter.default, dict):
+        hints.append(
+            "the parameter \"state\" has a default value, so it does not receive the private state. "
+            "To receive the state, remove the default value or annotate the parameter with analytics_actors.State")
+    return False
+
+
+def _takes_call(signature: Optional[inspect.Signature], positional: int, hints: List[str]) -> bool:
+    """A parameter with a default value may serve another purpose, so it must be annotated with ``CallContext``."""
+    parameter = _keyword(signature, "call", positional)
+    if parameter is None or parameter.default is parameter.empty or "CallContext" in str(parameter.annotation):
+        return parameter is not None
+    if parameter.default is None:
+        hints.append(
+            "the parameter \"call\" has a default value, so it does not receive the context of the call. "
+            "To receive the context, remove the default value or annotate the parameter with analytics_actors.CallContext")
     return False
 
 
@@ -225,6 +248,19 @@ def _bind(function: Function, keywords: Mapping[str, Any]) -> Call:
         return function(module_input["stationId"], module_input, settings=settings)
 
     return call_with_settings if keywords else call
+
+
+def _bind_call(function: Function, keywords: Mapping[str, Any], takes_state: bool, bytes_max: int) -> Call:
+    def call(payload: bytes, joined: bytes) -> Any:
+        module_input = read_input(payload)
+        context, stored = split_context(joined)
+        if not takes_state:
+            return then(function(module_input["stationId"], module_input, call=context, **keywords), lambda result: attach_effects(result, context))
+        state = read_state(stored)
+        returned = function(module_input["stationId"], module_input, state=state, call=context, **keywords)
+        return then(returned, lambda result: attach_effects(attach_state(result, state, stored, bytes_max), context))
+
+    return call
 
 
 def _bind_state(function: Function, keywords: Mapping[str, Any], bytes_max: int) -> Call:

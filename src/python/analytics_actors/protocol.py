@@ -10,6 +10,7 @@ from typing import Any, NamedTuple, Tuple
 
 from .array_results import encode_with_arrays
 from .arrays import MARKER, read_arrays
+from .call import WithEffects
 from .results import to_json, to_reply
 from .state import WithState
 
@@ -21,6 +22,8 @@ READY, FAILED, RESULT, NOTHING, ERROR, RETURNED, FORKED, LOSS, CLEANUP_FAILED = 
 
 # A flag in the message type, in both directions: the payload begins with the length and the bytes of the private state.
 HAS_STATE = 0x80
+# A flag in the message type of a reply: the length and the JSON of the call's timers and items precede the rest.
+HAS_EFFECTS = 0x40
 STATE_LENGTH = struct.Struct("<I")
 
 
@@ -51,6 +54,9 @@ def encode_reply(returned: Any) -> Tuple[int, bytes]:
     if type(returned) is WithState:
         kind, payload = encode_reply(returned.returned)
         return kind | HAS_STATE, STATE_LENGTH.pack(len(returned.state)) + returned.state + payload
+    if type(returned) is WithEffects:
+        kind, payload = encode_reply(returned.returned)
+        return kind | HAS_EFFECTS, STATE_LENGTH.pack(len(returned.effects)) + returned.effects + payload
     if type(returned) is GroupReply:
         return RESULT, returned.payload
     has_result, payload = to_reply(returned)

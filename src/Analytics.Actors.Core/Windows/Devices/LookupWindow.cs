@@ -85,6 +85,7 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
         else if (entry.IsConditional) Assign("", entry.Owner, origin.TimestampMs);
         else Assign(entry.Station, entry.Station.Length > 0 ? entry.Owner : "", StartOf(entry.Owner, origin, output.Device));
         StateRoutes.Follow(state.Routes, StationAt(output.Device, long.MaxValue) ?? "", origin, output);
+        IsDirty |= ListRoutes.Leave(state.Routes, StationAt(output.Device, long.MaxValue), origin, output);
         Release(output);
         SuspendLeft(origin, output);
         return true;
@@ -226,6 +227,10 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
             StateRoutes.Forward(state.Routes, present ?? station, topic, item, origin, output);
             if (present is null) StateRoutes.Follow(state.Routes, "", origin, output);
             IsDirty = true;
+        }
+        else if (topic.Shape == ShapeKind.Devices && !Context.PrecedesUpgrade)
+        {
+            IsDirty |= ListRoutes.Forward(state.Routes, station, StationAt(output.Device, long.MaxValue), topic, item, origin, output);
         }
         else
         {

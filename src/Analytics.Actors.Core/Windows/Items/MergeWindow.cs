@@ -78,6 +78,20 @@ internal sealed class MergeWindow : TopicWindow
         }
     }
 
+    // Without any device, a call would only have an incomplete input.
+    protected override WindowChange ReceiveCore(in WindowEvent input, long nowMs)
+    {
+        var change = base.ReceiveCore(input, nowMs);
+        return IsEmpty && HasDevices ? change with { Triggers = false } : change;
+    }
+
+    private bool Remove(ReadOnlySpan<byte> device)
+    {
+        var (start, end) = GroupOf(device);
+        held = [.. held.AsSpan(0, start), .. held.AsSpan(end)];
+        return end > start;
+    }
+
     private WindowChange ApplyItems(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs)
     {
         List<RejectedItem>? rejected = null;
@@ -87,6 +101,11 @@ internal sealed class MergeWindow : TopicWindow
         for (var i = 0; i < items.Length; i++)
         {
             var item = items[i];
+            if (HasDevices && DeviceCode.IsRemoval(item.Span))
+            {
+                changed |= Remove(DeviceCode.RemovedBy(item.Span));
+                continue;
+            }
             if (ItemValidator.CheckNew(Context, ref item, i, ref rejected, out var code, out var time) is { } reason)
             {
                 (rejected ??= []).Add(new RejectedItem(i, reason, items[i]));

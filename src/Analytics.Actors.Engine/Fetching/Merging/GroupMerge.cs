@@ -28,14 +28,13 @@ internal sealed class GroupMerge
     // How often a blocked merge looks for calls that wait for missing topics. It is their default delay.
     private const long IncompleteCallsMs = 2_000;
 
-    // The events of devices may fill this share of the outbox, so that the other messages and the uploads keep the rest.
-    private const int ForwardedShare = 8;
-
     private readonly Shard shard;
     private readonly MergeInputs inputs;
     private readonly GroupClock clock;
     private readonly BrokerContact brokers;
-    private readonly TopicPartition? forwards;
+
+    // The links whose events this merge causes.
+    private readonly GroupLink[] outgoing;
 
     // The events that an earlier release or pipeline has left in other channels. New events of the same devices must not overtake them.
     private readonly List<OutboxEntry> earlier = [];
@@ -50,13 +49,11 @@ internal sealed class GroupMerge
     // The time up to which the inputs must be complete to end the backlog.
     private long? endMs;
 
-    /// <param name="devices">The merge of the group's <see cref="TopicGroup.Devices"/> in this shard.</param>
     /// <param name="load">The load of a merge without a group, which the partitions of a topic share.</param>
-    public GroupMerge(Shard shard, TopicGroup? group, GroupMerge? devices, TopicLoad? load, long nowMs)
+    public GroupMerge(Shard shard, TopicGroup? group, TopicLoad? load, long nowMs)
     {
         this.shard = shard;
         Group = group;
-        Devices = devices;
         Intake = shard.Arrivals.IntakeOf(group);
         Load = load ?? Intake.Load;
         clock = Intake.Clock;
@@ -64,14 +61,16 @@ internal sealed class GroupMerge
         inputs = new MergeInputs(group is null ? 0 : nowMs - RecordAge.LiveMs);
         checks = new OrderChecks(shard.Settings.Pipeline, shard.Outputs, shard.Progress, clock, inputs.BeginOf);
         var groups = shard.Settings.Pipeline.Groups;
-        if (group is null || groups.All.All(other => other.Devices?.Index != group.Index)) return;
-        forwards = MessageChannel.SourceOf(group);
-        earlier = [.. shard.Outputs.Outbox.LastPendingEvents().Where(entry => !groups.All.Select(MessageChannel.Of).Contains(entry.Destination.Topic))];
+        outgoing = shard.Settings.ReportsLogEnds ? [.. groups.Links.Where(link => link.From?.Index == group?.Index)] : [];
+        if (Array.TrueForAll(outgoing, link => link is ItemLink)) return;
+        var current = groups.All.Select(MessageChannel.Of).Concat(groups.ItemLinks.Select(link => MessageChannel.OfGroup(link.Name))).ToList();
+        earlier = [.. shard.Outputs.Outbox.LastPendingEvents().Where(entry => !current.Contains(entry.Destination.Topic))];
     }
 
     public TopicGroup? Group { get; }
 
-    public GroupMerge? Devices { get; }
+    /// <summary>This merge, and the shard's merges of all groups whose events reach it. Their view of the sources stands for that of all senders.</summary>
+    public GroupMerge[] WithUpstream { get; set; } = [];
 
     public GroupIntake Intake { get; }
 
@@ -100,13 +99,17 @@ internal sealed class GroupMerge
     private IReadOnlyList<string> Topics =>
         Group is null ? [.. inputs.All.OfType<PartitionInput>().Select(input => input.Partition.Topic)] : Group.AllSources;
 
-    // Warm history must not cause calls, so it fires no idle timers. This shard's own view of the device topics stands for that of all senders.
-    private bool IsComplete => !inputs.HasSkipped && !isWarm && Devices?.IsComplete != false;
-
     private bool MustCatchUp => clock.IsLagging && !shard.Progress.IsAligning;
 
-    private bool AwaitsReceivers => forwards is { } source
-        && (earlier.Count > 0 || shard.Outputs.Outbox.PendingBytesOf(source) > shard.Settings.OutboxBytesMax / ForwardedShare);
+    private bool AwaitsReceivers
+    {
+        get
+        {
+            foreach (var link in outgoing)
+                if (shard.Items.IsFull(link)) return true;
+            return earlier.Count > 0;
+        }
+    }
 
     /// <summary>True if the merge is working on records that are not live.</summary>
     public bool HasOldRecords(long nowMs) => Wait != WaitReason.None && (clock.IsLagging || nowMs - Position?.TimeMs > RecordAge.LiveMs);
@@ -130,6 +133,13 @@ internal sealed class GroupMerge
 
     /// <summary>Calls <see cref="PartitionInput.Pause"/> when the merge stops.</summary>
     public void PauseLater(PartitionInput input) => unpaused.Add(input);
+
+    /// <summary>Asks the senders of this merge for their progress, because a receiver of its own events waits for it.</summary>
+    public void Request(long completeMs, long nowMs)
+    {
+        foreach (var input in inputs.All)
+            if (input is ChannelInput && input.IsUnfetched(completeMs) && !input.IsSkipped) input.Request(completeMs, nowMs);
+    }
 
     /// <summary>Restarts the time after which an awaited input counts as stalled.</summary>
     public void RestartWaits() => inputs.All.ForEach(static input => input.AwaitedSinceMs = null);
@@ -201,6 +211,7 @@ internal sealed class GroupMerge
         var isBacklog = clock.IsLagging || input.HasBacklog;
         if (nowMs - progressMs < ReadAhead.PauseMaxMs && shard.Calls.IsAheadOfModules(Load, isBacklog, nowMs)) return WaitReason.Capacity;
         if ((input.Time.IsUntimed ? TimeForUntimed(input, nowMs) : input.Key.TimeMs) is not { } timeMs) return WaitReason.Input;
+        if (AwaitsProducers(timeMs, nowMs)) return WaitReason.Brokers;
         var overtakes = overdue is not null && inputs.Overtakes(input);
         if (input is PartitionInput) isWarm = input.IsHeadWarm;
         var step = new MergeStep(input.Key with { TimeMs = timeMs }, !overtakes && ProvesIdleness(nowMs), overtakes);
@@ -234,7 +245,7 @@ internal sealed class GroupMerge
         if (Awaits(OrderKey.Last, inputs.StartMs, nowMs)) return WaitReason.Input;
         if (Intake.Buffered.Count > 0) return WaitReason.Stations;
         if (!MustCatchUp) return WaitReason.None;
-        if (!brokers.IsRecent(nowMs)) return WaitReason.Brokers;
+        if (!brokers.IsRecent(nowMs) || AwaitsProducers(nowMs, nowMs)) return WaitReason.Brokers;
         if (Awaits(OrderKey.Last, endMs ??= nowMs - RecordAge.LiveMs, nowMs)) return WaitReason.Input;
         if (AwaitsReceivers) return WaitReason.Receivers;
         if (!Intake.TryCatchUp(ProvesIdleness(nowMs), nowMs)) return WaitReason.Stations;
@@ -242,7 +253,16 @@ internal sealed class GroupMerge
         return WaitReason.None;
     }
 
-    private bool ProvesIdleness(long nowMs) => IsComplete && !shard.Progress.Imports.IsRunning(Group, nowMs);
+    // Warm history must not cause calls, so it fires no idle timers.
+    private bool ProvesIdleness(long nowMs)
+    {
+        foreach (var merge in WithUpstream)
+            if (merge.inputs.HasSkipped || merge.isWarm || shard.Progress.Imports.IsRunning(merge.Group, nowMs)) return false;
+        return true;
+    }
+
+    // The timers of modules could not fire on the way to this time, and would lose their place among the records.
+    private bool AwaitsProducers(long untilMs, long nowMs) => clock.IsLagging && !RecordAge.IsHistory(untilMs, nowMs) && shard.AwaitsProducers(clock, nowMs);
 
     private bool IsAwaited(MergeInput input) => Wait == WaitReason.Input && MergeInputs.Holds(input, awaiting.Key, awaiting.LoggedMs);
 
@@ -291,7 +311,7 @@ internal sealed class GroupMerge
         // The next end offsets end a wait for the brokers.
         if (Wait is not (WaitReason.None or WaitReason.Brokers)) DueMs = DueTimes.Earlier(DueMs, checkedMs + CheckMs);
         var firedUntilMs = MustCatchUp ? clock.LimitMs : nowMs;
-        if (forwards is not null && Intake.Buffered.Count == 0) AppliedUntilMs = Math.Min(Math.Min(inputs.CompleteMs, brokers.LastMs), firedUntilMs);
+        if (outgoing.Length > 0 && Intake.Buffered.Count == 0) AppliedUntilMs = Math.Min(Math.Min(inputs.CompleteMs, brokers.LastMs), firedUntilMs);
 
         checks.Report();
         if (Intake.Results.SkippedCount > 0) shard.Outputs.Raise(new ResultsNotAwaited(shard.Id, Topics, Intake.Results.SkippedCount));

@@ -118,15 +118,15 @@ internal sealed class GroupIntake(GroupClock clock, ShardStations stations, Stat
             if (!TrySkip(new BacklogGap(clock.BacklogFromMs, fromMs, untilMs), nowMs)) return false;
         }
 
-        return TryFire(untilMs, step with { IsComplete = false }, nowMs);
+        return TryFire(untilMs, step, nowMs, isGap: true);
     }
 
-    private bool TryFire(long untilMs, in MergeStep step, long nowMs)
+    private bool TryFire(long untilMs, in MergeStep step, long nowMs, bool isGap = false)
     {
         // Only the scan finds the timers of stored stations. A short failover does not wait for it, because it reads every station's row.
         if (!stations.IsScanned && RecordAge.IsHistory(untilMs, nowMs)) return false;
-        clock.Approach(step);
-        if (clock.IsComplete) stations.ReleaseWaitingTimers(nowMs);
+        clock.Approach(step, isGap);
+        if (clock.HasAllRecords) stations.ReleaseWaitingTimers(nowMs);
         while (!turn.IsSpent && timers.FirstDue(untilMs) is { DueMs: { } dueMs } timer)
         {
             if (!backlog.HasCapacityForTimers(Load)) return false;

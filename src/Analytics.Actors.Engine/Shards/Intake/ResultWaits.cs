@@ -3,11 +3,10 @@ using Analytics.Actors.Engine.Stations;
 
 namespace Analytics.Actors.Engine.Shards.Intake;
 
-/// <summary>Decides whether a backlog waits for the results that other modules read. Between two live records, those calls would have returned.</summary>
+/// <summary>Decides whether a backlog waits for the results that other modules read, and for the calls that may set timers. Between two live records, those calls would have returned.</summary>
 internal sealed class ResultWaits(GroupClock clock, StationContext context)
 {
     private readonly WaitBudget budget = new();
-    private readonly bool hasDependencies = context.Modules.Keys.Any(module => context.IsDependency(module, clock));
 
     // The station whose results were last awaited.
     private Station? awaited;
@@ -24,11 +23,10 @@ internal sealed class ResultWaits(GroupClock clock, StationContext context)
         return IsBusy(awaited) && budget.MayWait(clock.LimitMs, nowMs);
     }
 
-    public bool MustWaitForAll(long nowMs) => hasDependencies && MustWait(context.Calls.OfStations.Select(call => call.Station).FirstOrDefault(IsBusy), nowMs);
+    public bool MustWaitForAll(long nowMs) => MustWait(context.Calls.OfStations.Select(call => call.Station).FirstOrDefault(IsBusy), nowMs);
 
     public bool MustWaitFor(ReadOnlySpan<Station?> stations, long nowMs)
     {
-        if (!hasDependencies) return false;
         foreach (var station in stations)
             if (station is not null && IsBusy(station)) return MustWait(station, nowMs);
         return MustWait(null, nowMs);

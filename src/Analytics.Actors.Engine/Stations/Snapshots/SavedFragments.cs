@@ -64,6 +64,9 @@ internal static class SavedFragments
     public static EventSpan? SpanOf(TriggerState saved) =>
         saved.SpanRevision > 0 ? new EventSpan(saved.SpanStartMs, saved.SpanEndMs, saved.SpanRevision) : null;
 
+    public static CauseName? CauseOf(TriggerState saved) =>
+        saved.Timer.Length > 0 ? new CauseName(null, saved.Timer) : saved.Topic.Length > 0 ? new CauseName(saved.Topic) : null;
+
     public static InputFragment? Load(Core.Protocol.CapturedTopic saved, FragmentForm form, IDeviceProtocol protocol)
     {
         if (saved.Json.IsEmpty) return null;

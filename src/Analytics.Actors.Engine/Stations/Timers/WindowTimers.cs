@@ -133,6 +133,14 @@ internal struct WindowTimers()
             RecheckDueMs = Math.Min(RecheckDueMs, nowMs + RecheckMs);
     }
 
+    /// <summary>Returns true if the due timer of a module must wait for its sources. The station is then woken again.</summary>
+    public bool TryAwaitSources(Station station, ModuleConfiguration module, long dueMs, long nowMs)
+    {
+        if (station.Context.WaitingTimers.QueueFor(station.Context.ClockOf(module), module, dueMs, nowMs) is not { } queue) return false;
+        Enqueue(station, queue, dueMs);
+        return true;
+    }
+
     private void Enqueue(Station station, StationTimers queue, long dueMs)
     {
         var timer = first;

@@ -154,7 +154,7 @@ internal sealed class FailedCallRun(DeadLetterRequest request, ReplayShard shard
             replayed.AddRange(calls.Where(call => !call.IsNeeded).Select(call => call.Complete(new CallOutcome(CallOutcomeKind.Nothing, default, ""))));
             if (calls.FindAll(call => call.IsNeeded) is not [_, ..] needed) continue;
             var module = pipeline.Modules[name];
-            var outcomes = await runner.RunAsync(module, needed.ConvertAll(call => call.ToCall()), cancellation).ConfigureAwait(false);
+            var outcomes = await runner.RunAsync(module, needed.ConvertAll(call => call.ToCall(time.GetUtcNow().ToUnixTimeMilliseconds())), cancellation).ConfigureAwait(false);
             replayed.AddRange(needed.Zip(outcomes, (call, outcome) => call.Complete(Check(module, call, outcome))));
             if (Array.Exists(outcomes, outcome => outcome.Kind == CallOutcomeKind.Result) && modulesWithResults.Add(module.Name)) WarnOfDependents(module);
         }
@@ -194,7 +194,12 @@ internal sealed class FailedCallRun(DeadLetterRequest request, ReplayShard shard
         else if (outcome.Kind == CallOutcomeKind.Nothing) warnings.Add($"Module {module.Name} has returned no result for some calls.");
         if (outcome.IsSuccess && (!outcome.State.IsEmpty || module.ReadsOwnOutput))
             warnings.Add($"Module {module.Name} keeps state. Each call got the state of its failure, and the live state still lacks the replayed calls.");
-        return outcome with { State = default };
+        if (outcome is { IsSuccess: true, Effects.IsEmpty: false })
+        {
+            warnings.Add($"Module {module.Name} has set timers or sent items. A replay applies neither, because later calls have overtaken them. "
+                + $"To see them, run: analytics try {module.Name} --dead-letter ID");
+        }
+        return outcome with { State = default, Effects = null };
     }
 
     private void WarnOfDependents(ModuleConfiguration module)

@@ -33,16 +33,19 @@ internal static class CSharpRequests
         /// <summary>The starts and ends of the quality's ranges by topic, because <see cref="Range"/> has no JSON form.</summary>
         public Dictionary<string, int[][]> FilledRanges { get; init; } = [];
 
+        public CallCause Cause { get; init; }
+
         public static Input Of(ModuleInput input) =>
             new(input.Station, input.TimeMs, [.. input.Fragments.Select(Topic.Of)], input.Quality with { FilledRanges = [] }, input.Span, input.State)
             {
+                Cause = input.Cause,
                 FilledRanges = input.Quality.FilledRanges.ToDictionary(topic => topic.Key, topic => topic.Value.Select(PairOf).ToArray()),
             };
 
         public ModuleInput Restore()
         {
             var quality = Quality with { FilledRanges = [.. FilledRanges.Select(topic => KeyValuePair.Create(topic.Key, RangesOf(topic.Value)))] };
-            return new(Station, TimeMs, Array.ConvertAll(Topics, topic => topic.Restore()), quality) { Span = Span, State = State, IsRehearsal = true };
+            return new(Station, TimeMs, Array.ConvertAll(Topics, topic => topic.Restore()), quality) { Span = Span, State = State, Cause = Cause, IsRehearsal = true };
         }
 
         private static int[] PairOf(Range range) => [range.Start.Value, range.End.Value];

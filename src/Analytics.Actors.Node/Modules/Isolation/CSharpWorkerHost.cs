@@ -60,8 +60,8 @@ internal sealed partial class CSharpWorkerHost(CSharpCode code, Stream replies)
     }
 
     private static WorkerMessage MessageOf(CallOutcome outcome) => outcome.Kind == CallOutcomeKind.Result
-        ? new(WorkerReply.Result, 0, outcome.Json.ToArray()) { State = outcome.State }
-        : Text(outcome.IsSuccess ? WorkerReply.Nothing : WorkerReply.Error, outcome.Reason) with { State = outcome.State };
+        ? new(WorkerReply.Result, 0, outcome.Json.ToArray()) { State = outcome.State, Effects = outcome.Effects }
+        : Text(outcome.IsSuccess ? WorkerReply.Nothing : WorkerReply.Error, outcome.Reason) with { State = outcome.State, Effects = outcome.Effects };
 
     private static WorkerMessage Text(WorkerReply kind, string? text) => new(kind, 0, Encoding.UTF8.GetBytes(text ?? ""));
 

@@ -22,14 +22,14 @@ internal sealed class GroupAdapter(string name, StationSignature signature, obje
         var outcomes = new StationOutcomes();
         var arguments = Array.ConvertAll(
             signature.ValueTypes, type => type is null ? cancellation : Activator.CreateInstance(StationSignature.DictionaryOf(type)));
-        HashSet<string> stations = [];
+        var stations = new Dictionary<string, object?[]>(StringComparer.Ordinal);
         foreach (var input in inputs)
         {
             try
             {
                 var values = signature.ArgumentsOf(input, cancellation);
                 foreach (var (argument, value) in arguments.Zip(values)) (argument as IDictionary)?.Add(input.Station, value);
-                stations.Add(input.Station);
+                stations.Add(input.Station, values);
             }
             catch (Exception failure)
             {
@@ -40,15 +40,17 @@ internal sealed class GroupAdapter(string name, StationSignature signature, obje
         if (stations.Count == 0) return outcomes;
         var returned = await signature.Method.InvokeAsync(instance, arguments).ConfigureAwait(false) as IDictionary
             ?? throw new ModuleCallException("the vectorized module returned no Dictionary. Return one by station id, which may be empty");
-        if (returned.Keys.Cast<string>().FirstOrDefault(key => !stations.Contains(key)) is { } unknown)
+        if (returned.Keys.Cast<string>().FirstOrDefault(key => !stations.ContainsKey(key)) is { } unknown)
             throw new ModuleCallException($"the vectorized module returned an outcome for \"{unknown}\", which is not a key of its inputs");
         var states = signature.State is null ? null : (IDictionary?)arguments[signature.StatePosition];
-        foreach (var station in stations)
+        foreach (var (station, values) in stations)
         {
             try
             {
                 var result = returned.Contains(station) ? PlainResults.Of(returned[station]) : outcomes[station];
-                outcomes[station] = states is null ? result : signature.WithState(result, states[station]);
+                // The module may have replaced the entry.
+                if (states is not null) values[signature.StatePosition] = states[station];
+                outcomes[station] = signature.Complete(result, values);
             }
             catch (Exception failure)
             {

@@ -12,7 +12,7 @@ using Analytics.Actors.Node.Workers.Output;
 
 namespace Analytics.Actors.Node.Modules.Plain;
 
-/// <summary>Serializes the result of a plain class. As for Python, a result that loses information succeeds with a warning.</summary>
+/// <summary>Serializes a result or an item of a plain class. As for Python, a result that loses information succeeds with a warning.</summary>
 internal static class ResultSerializer
 {
     private const int KeptBytesMax = 64 * 1024, LossesMax = 10;
@@ -38,7 +38,7 @@ internal static class ResultSerializer
         TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { WatchObject, WatchCollection } },
     };
 
-    public static byte[] Serialize(object value)
+    public static byte[] Serialize(object value, string subject = "result")
     {
         // An output is reused only after a success.
         var output = idle ?? new Output();
@@ -48,8 +48,8 @@ internal static class ResultSerializer
         JsonSerializer.Serialize<object>(output.Writer, value, Form);
         running = null;
         var json = output.Buffer.WrittenSpan.ToArray();
-        if (output.FatalLoss is var (at, fatal)) throw new InvalidOperationException($"{PlaceOf(json, at)} {fatal}.");
-        foreach (var (position, problem) in output.Losses) ModuleScope.Current?.Lost(PlaceOf(json, position), problem);
+        if (output.FatalLoss is var (at, fatal)) throw new InvalidOperationException($"{PlaceOf(subject, json, at)} {fatal}.");
+        foreach (var (position, problem) in output.Losses) ModuleScope.Current?.Lost(PlaceOf(subject, json, position), problem);
         output.Losses.Clear();
         output.Writer.Reset();
         output.Buffer.ResetWrittenCount();
@@ -69,7 +69,7 @@ internal static class ResultSerializer
     }
 
     // Returns the names that lead to the first value at or after a position.
-    private static string PlaceOf(byte[] json, long position)
+    private static string PlaceOf(string subject, byte[] json, long position)
     {
         List<(int Depth, string Name)> path = [];
         var reader = new Utf8JsonReader(json);
@@ -82,7 +82,7 @@ internal static class ResultSerializer
             else if (reader.TokenStartIndex >= position) break;
         }
 
-        return string.Join('.', path.Select(step => step.Name).Prepend("result"));
+        return string.Join('.', path.Select(step => step.Name).Prepend(subject));
     }
 
     private static void WatchCollection(JsonTypeInfo contract)

@@ -20,6 +20,6 @@ internal sealed class StationAdapter(string name, StationSignature signature, ob
     {
         var arguments = signature.ArgumentsOf(input, cancellation);
         var result = PlainResults.Of(await signature.Method.InvokeAsync(instance, arguments).ConfigureAwait(false));
-        return signature.State is null ? result : signature.WithState(result, arguments[signature.StatePosition]);
+        return signature.Complete(result, arguments);
     }
 }

@@ -23,6 +23,11 @@ internal sealed class StationSignature
         foreach (var (parameter, type) in method.Parameters.Zip(ValueTypes))
         {
             if (type == typeof(ModuleInput)) continue;
+            if (type == typeof(CallContext) && ContextPosition == None)
+            {
+                ContextPosition = parameter.Position;
+                continue;
+            }
             var isState = parameter.Name == "state" || (isVectorized && parameter.Name == "states");
             if (parameter.Position == 0)
             {
@@ -56,8 +61,10 @@ internal sealed class StationSignature
 
     public int StatePosition { get; } = None;
 
-    /// <summary>Null if the method has no parameter for a state, but can read one from the raw input.</summary>
-    public bool? KeepsState => State is null && ValueTypes.Contains(typeof(ModuleInput)) ? null : State is not null;
+    public int ContextPosition { get; } = None;
+
+    /// <summary>Timers count as a state. Null if the method has no parameter for either, but can read a state from the raw input.</summary>
+    public bool? KeepsState => State is not null || ContextPosition != None ? true : ValueTypes.Contains(typeof(ModuleInput)) ? null : false;
 
     public static bool TakesGroups(PlainMethod method) => method.Parameters is [var first, ..] && DictionaryValueOf(first.ParameterType) is not null;
 
@@ -71,6 +78,7 @@ internal sealed class StationSignature
         {
             if (ValueTypes[position] is null) arguments[position] = cancellation;
             else if (position == StatePosition) arguments[position] = State!.Read(input);
+            else if (position == ContextPosition) arguments[position] = CallContext.Of(input, SerializeItem);
             else if (position == 0 && Input is not null) arguments[position] = Input.Bind(input);
             else arguments[position] = input;
         }
@@ -78,7 +86,16 @@ internal sealed class StationSignature
         return arguments;
     }
 
-    public ModuleResult WithState(ModuleResult result, object? state)
+    /// <summary>Adds the state, the timers and the items that a call has left in its arguments.</summary>
+    public ModuleResult Complete(ModuleResult result, object?[] arguments)
+    {
+        if (ContextPosition != None) result = result with { Effects = ((CallContext)arguments[ContextPosition]!).ToEffects() };
+        return State is null ? result : WithState(result, arguments[StatePosition]);
+    }
+
+    private static byte[] SerializeItem(object item) => ResultSerializer.Serialize(item, "item");
+
+    private ModuleResult WithState(ModuleResult result, object? state)
     {
         if (!result.State.IsEmpty)
             throw new ModuleCallException("the method has a parameter \"state\", and also returns a ModuleResult with a state. Use only one of them");
@@ -106,5 +123,5 @@ internal sealed class StationSignature
 
     private static ModuleLoadException Unknown(ParameterInfo parameter) => new(
         $"the node cannot supply the parameter {PlainMethod.Spell(parameter)}. After the input, the method can take a parameter named \"state\", "
-        + "a CancellationToken and the ModuleInput. The constructor takes settings and services");
+        + "a CallContext, a CancellationToken and the ModuleInput. The constructor takes settings and services");
 }

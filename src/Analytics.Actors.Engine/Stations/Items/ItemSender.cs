@@ -1,0 +1,177 @@
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Records.Binary;
+using Analytics.Actors.Core.Times;
+using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Outputs;
+
+namespace Analytics.Actors.Engine.Stations.Items;
+
+/// <summary>Gives the calls of one shard their places, and moves their items to the outbox in that order.</summary>
+/// <remarks>Invariant: from the outcome of its call on, each checkpoint has an item either in the row of its station or in the outbox.</remarks>
+internal sealed class ItemSender
+{
+    // A link of devices or of a module may fill this share of the outbox, so that the other messages and the uploads keep the rest.
+    private const int OutboxShare = 8;
+
+    // An offline run has no merge, so only a single channel keeps the order of all items.
+    private const string OfflineLink = "items";
+
+    private readonly StationContext context;
+    private readonly ShardOutputs outputs;
+    private readonly Dictionary<(string Module, string Topic), ItemLink> links;
+
+    // The group of each sender, and of each module whose results a sender waits for.
+    private readonly Dictionary<string, SendingGroup> byModule = new(StringComparer.Ordinal);
+    private readonly List<SendingGroup> groups = [];
+    private readonly Action<UnsentItems> send;
+
+    public ItemSender(StationContext context)
+    {
+        this.context = context;
+        outputs = context.Outputs;
+        send = Send;
+        links = context.Pipeline.Groups.ItemLinks.ToDictionary(link => (link.Module, link.Topic));
+        foreach (var link in links.Values) AddWithDependencies(context.Modules[link.Module]);
+    }
+
+    /// <summary>The index in its record of the station event that is being applied. Null for any other cause.</summary>
+    public int? EventIndex { get; set; }
+
+    /// <summary>Is called when a station's items have left.</summary>
+    public Action<Station>? StationChanged { get; set; }
+
+    public int UnsentCount { get; private set; }
+
+    private long BytesMax => outputs.Settings.OutboxBytesMax / OutboxShare;
+
+    public SendingGroup? GroupOf(GroupClock clock)
+    {
+        foreach (var group in groups)
+            if (group.Clock == clock) return group;
+        return null;
+    }
+
+    /// <summary>True if the items of a link wait for their receivers, so that their causes must wait too.</summary>
+    public bool IsFull(GroupLink link)
+    {
+        if (outputs.Outbox.PendingBytesOf(MessageChannel.SourceOfGroup(link.Name)) > BytesMax) return true;
+        return link is ItemLink { Module: var module } && byModule[module] is { AwaitsCall: true } group && group.UnsentBytes > BytesMax;
+    }
+
+    /// <summary>True if any link of a module is full.</summary>
+    public bool IsFull(ModuleConfiguration module)
+    {
+        foreach (var link in links.Values)
+            if (link.Module == module.Name && IsFull(link)) return true;
+        return false;
+    }
+
+    /// <summary>Returns the place of the present cause, or null if the module's calls need none.</summary>
+    /// <param name="sequence">A number that is the same for all calls of the cause, and higher for each later cause.</param>
+    /// <param name="timerMs">The due time if the cause is the timer of a module.</param>
+    public CallPlace? PlaceOf(Station station, string module, long sequence, long? timerMs, long nowMs)
+    {
+        if (byModule.Count == 0 || !byModule.TryGetValue(module, out var group)) return null;
+        var clockMs = group.Clock.At(nowMs);
+        if (EventIndex is { } index && timerMs is null)
+        {
+            var key = outputs.Settings.ReportsLogEnds && group.Clock.Index > 0 ? group.Clock.KeyAt(nowMs) : new OrderKey(nowMs);
+            return new CallPlace(clockMs, sequence, key with { Path = FormattableString.Invariant($"{key.Path}{index:X8}") }) { SinceMs = nowMs };
+        }
+        // A timer that its own record has set for that moment follows the record. No id has a control character, so the path orders by id.
+        var followsRecord = station.Windows.LastRecordMs(group.Clock) >= clockMs;
+        return new CallPlace(clockMs, followsRecord ? sequence : 0, new OrderKey(timerMs ?? clockMs) { Path = station.Id + '\u0001' }) { SinceMs = nowMs };
+    }
+
+    /// <summary>Lets later items wait for a call that has its input.</summary>
+    public void Track(Station station, Trigger trigger)
+    {
+        if (trigger.Place is not null) byModule.GetValueOrDefault(trigger.Module)?.Track(station, trigger);
+    }
+
+    public void Untrack(Station station, Trigger trigger)
+    {
+        if (trigger.Place is not null) byModule.GetValueOrDefault(trigger.Module)?.Untrack(station, trigger);
+    }
+
+    /// <summary>Takes the valid items of a call that has succeeded.</summary>
+    public void Add(Station station, ModuleConfiguration module, Trigger trigger, IReadOnlyList<OutgoingItem> items, long nowMs)
+    {
+        // The call may have been stored under a pipeline in which its module sent nothing.
+        var place = trigger.Place ?? PlaceOf(station, module.Name, context.Calls.NextTriggerId, null, nowMs)!;
+        foreach (var ofTopic in items.GroupBy(item => item.Topic))
+        {
+            var events = ItemEvents.Of(station, module, context.Pipeline.Topics[ofTopic.Key], [.. ofTopic]);
+            events.TimestampMs = trigger.CauseMs;
+            events.TraceParent = trigger.Traces.Newest ?? "";
+            Hold(new UnsentItems(station, module.Name, place, events));
+            outputs.Raise(new ItemsSent(outputs.Shard, station.Id, module.Name, ofTopic.Key, trigger.CauseMs, [.. ofTopic]));
+        }
+        station.CoreIsDirty = true;
+    }
+
+    /// <summary>Takes items that are new or were loaded. The pipeline may no longer have their link.</summary>
+    public void Hold(UnsentItems items)
+    {
+        (items.Station.Items ??= new StationItems()).Unsent.Add(items);
+        var group = byModule.GetValueOrDefault(items.Module) ?? GroupFor(outputs.Clocks.Of(group: null));
+        group.Add(items, LinkOf(items)?.Number ?? 0);
+        UnsentCount++;
+    }
+
+    /// <summary>Queues the items whose turn has come for the next checkpoint. Returns true if there were any.</summary>
+    public bool Release(in ShardStanding shard, long nowMs)
+    {
+        var count = UnsentCount;
+        foreach (var group in groups) group.Release(shard, send, nowMs);
+        return UnsentCount < count;
+    }
+
+    private ItemLink? LinkOf(UnsentItems items) => links.GetValueOrDefault((items.Module, items.Events.Topic));
+
+    private void Send(UnsentItems items)
+    {
+        var settings = outputs.Settings;
+        var name = settings.ReportsLogEnds ? ItemLink.NameOf(items.Module, items.Events.Topic) : OfflineLink;
+        var key = items.Place.Key;
+        var order = LinkOf(items) is { IsMerged: true, Number: var number } && settings.ReportsLogEnds
+            ? EventOrder.Of(key with { Hops = key.Hops + 1, Path = FormattableString.Invariant($"{key.Path}{number:X4}") })
+            : null;
+        // No other event can belong between those of one call, so one entry for each shard is enough.
+        foreach (var ofShard in items.Events.Events.GroupBy(routed => Murmur2.Partition(routed.Station, settings.ShardCount)))
+        {
+            var record = new RecordEvents
+            {
+                Topic = items.Events.Topic,
+                Offset = StationEvent.NoOffset,
+                PreviousOffset = -1,
+                TimestampMs = items.Events.TimestampMs,
+                TraceParent = items.Events.TraceParent,
+                Rules = settings.ConfigurationVersion,
+                FromDevice = true,
+                Order = order,
+                Events = { ofShard },
+            };
+            outputs.Forward(ofShard.Key, record, name);
+        }
+        UnsentCount--;
+        items.Station.Items!.Unsent.Remove(items);
+        items.Station.CoreIsDirty = true;
+        StationChanged?.Invoke(items.Station);
+    }
+
+    private SendingGroup GroupFor(GroupClock clock)
+    {
+        if (GroupOf(clock) is not { } group) groups.Add(group = new SendingGroup(clock, context));
+        return group;
+    }
+
+    private void AddWithDependencies(ModuleConfiguration module)
+    {
+        if (!byModule.TryAdd(module.Name, GroupFor(context.ClockOf(module)))) return;
+        foreach (var topic in module.Topics.Where(context.Pipeline.IsLocalOutput))
+            AddWithDependencies(context.Modules[context.Pipeline.Topics[topic].OutputOf!]);
+    }
+}
