@@ -1,12 +1,14 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Engine.Sources;
+using Analytics.Actors.Engine.Stations.Items;
 
 namespace Analytics.Actors.Engine.Nodes;
 
@@ -18,6 +20,8 @@ internal abstract class VirtualTimeNode
 {
     private const string StoreId = "000000000000";
 
+    private static readonly string ItemChannel = MessageChannel.OfGroup(ItemSender.OfflineLink);
+
     private readonly NodeCore core;
     private readonly RunBuilder reader;
     private readonly ShardSettings settings;
@@ -28,6 +32,9 @@ internal abstract class VirtualTimeNode
 
     // A message for the core, or an output that returns as a source record.
     private readonly Queue<(NodeMessage? Message, OutboxEntry? Output)> work = new();
+
+    // Each entry with items waits for the calls of the previous one, as it does in a backlog.
+    private readonly Queue<ShardMessage> items = new();
 
     // The calls that wait for Return and have not reached their timeout. They count as running, because an offline run has no queue.
     private readonly Dictionary<CallId, (long StartMs, long TimeoutMs)> running = [];
@@ -155,8 +162,9 @@ internal abstract class VirtualTimeNode
 
     private void Drain()
     {
-        while (work.TryDequeue(out var next))
+        while (work.Count > 0 || items.Count > 0)
         {
+            var next = work.Count > 0 ? work.Dequeue() : (Message: new MessageArrived(items.Dequeue()), Output: null);
             if (next.Output is not { } entry) Handle(next.Message!);
             else Route(new LogRecord(
                 entry.Destination, nextOffsets.GetValueOrDefault(entry.Destination), NowMs, entry.Value, Origin: Header.OriginOf(entry)));
@@ -180,7 +188,7 @@ internal abstract class VirtualTimeNode
         switch (effect)
         {
             case SendMessage send:
-                Post(new MessageArrived(send.Message));
+                Send(send.Message);
                 break;
             case SendOutputs send:
                 foreach (var entry in send.Entries) Send(send, entry);
@@ -194,6 +202,21 @@ internal abstract class VirtualTimeNode
             default:
                 break;
         }
+    }
+
+    private void Send(ShardMessage message)
+    {
+        if (message.Entries.Any(IsItem))
+        {
+            foreach (var entry in message.Entries.Where(IsItem))
+                items.Enqueue(new ShardMessage { StoreId = message.StoreId, From = message.From, To = message.To, Entries = { entry } });
+            var others = message.Entries.Where(entry => !IsItem(entry)).ToList();
+            message.Entries.Clear();
+            message.Entries.AddRange(others);
+        }
+        Post(new MessageArrived(message));
+
+        static bool IsItem(MessageEntry entry) => entry.Channel == ItemChannel;
     }
 
     private void Send(SendOutputs send, OutboxEntry entry)

@@ -218,9 +218,11 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
     public void CallReturned(Trigger trigger, CallOutcome outcome, bool releases, long nowMs)
     {
         using var pinned = context.ClockOf(context.Modules[trigger.Module]).PinToCall(trigger.BacklogTimeMs);
+        context.Items.Returning = trigger.Place;
         Calls.Returned(this, trigger, outcome, releases, nowMs);
         States?.ReviewRetention(this, nowMs);
         AdvanceCalls(nowMs);
+        context.Items.Returning = null;
     }
 
     public void CallReleased(string module, long nowMs)

@@ -118,7 +118,7 @@ internal partial struct StationCalls
 
             var cause = new Cause(timer is not null && step.IsDirect ? new CauseName(null, timer) : step.Cause, recordMs, ownSpan, traceParent)
             {
-                Place = station.Context.Items.PlaceOf(station, step.Module.Name, sequence, timer is null ? null : recordMs, nowMs),
+                Place = station.Context.Items.PlaceOf(station, step.Module.Name, sequence, timer ?? ownSpan?.Start ?? "", timer is null ? null : recordMs, nowMs),
             };
             var trigger = isTick && HasFailedDependency(step) ? Skip(station, step.Module, pending, NoOutputReason, nowMs)
                 : Fire(station, step, awaited, planned, pending, own, cause, nowMs);
@@ -447,6 +447,7 @@ internal partial struct StationCalls
 
     private void CompleteWaiting(Station station, ModuleConfiguration module, ModuleQueue queue, long nowMs)
     {
+        var endedCount = 0;
         for (var index = 0; index < queue.WaitingCount; index++)
         {
             var trigger = queue.Waiting(index);
@@ -467,7 +468,7 @@ internal partial struct StationCalls
             if (isDue) station.Context.Outputs.Raise(new TimerFired(station.Context.Outputs.Shard, "incomplete", station.Id));
             queue.EndWait(index--);
             // The items of the call follow whatever has ended its wait.
-            trigger.Place = station.Context.Items.PlaceOf(station, module.Name, station.Context.Calls.NextTriggerId, null, nowMs);
+            trigger.Place = station.Context.Items.PlaceAfterWait(station, module.Name, endedCount++, nowMs);
             Capture(station, module, trigger, nowMs);
             Inputs.PinForDependents(station, trigger, nowMs);
         }

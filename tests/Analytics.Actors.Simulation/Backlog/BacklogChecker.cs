@@ -16,12 +16,20 @@ namespace Analytics.Actors.Simulation;
 internal sealed class BacklogChecker
 {
     private readonly Cluster cluster;
+    private readonly Func<ModuleCall, CallOutcome> resultOf;
+    private readonly Func<ModuleInput, string> describe;
     private readonly HashSet<Call> calls = [];
 
-    public BacklogChecker(Cluster cluster)
+    public BacklogChecker(Cluster cluster) : this(cluster, ResultOf, Describe)
+    {
+    }
+
+    public BacklogChecker(Cluster cluster, Func<ModuleCall, CallOutcome> resultOf, Func<ModuleInput, string> describe)
     {
         this.cluster = cluster;
-        cluster.Modules.Called += call => calls.Add(Call.Of(call));
+        this.resultOf = resultOf;
+        this.describe = describe;
+        cluster.Modules.Called += call => calls.Add(CallOf(call));
     }
 
     /// <summary>Returns a result that depends on the whole input, so that a wrong input also changes the inputs of dependent modules.</summary>
@@ -31,7 +39,7 @@ internal sealed class BacklogChecker
     /// <param name="untilMs">Later calls depend on the live traffic.</param>
     public void Verify(IReadOnlyList<LogRecord> records, long untilMs)
     {
-        var expected = new OfflineCalls(cluster.Settings.Pipeline, records).Calls;
+        var expected = new OfflineCalls(this, cluster.Settings.Pipeline, records, untilMs).Calls;
         var different = calls.Except(expected).Concat(expected.Except(calls)).Where(call => call.TimeMs <= untilMs);
         foreach (var call in different.OrderBy(call => call.TimeMs))
         {
@@ -40,20 +48,22 @@ internal sealed class BacklogChecker
         }
     }
 
-    private sealed record Call(string Module, string Station, long TimeMs, string Input)
-    {
-        public static Call Of(ModuleCall call) => new(call.Module.Name, call.Input.Station, call.Input.TimeMs, Describe(call.Input));
+    // A call that was restored after a crash must also have the same typed accessors.
+    private static string Describe(ModuleInput input) =>
+        $"{Encoding.UTF8.GetString(input.ToJson())}, times in [{string.Join(' ', input.Names.Where(name => input.TryGetTimes(name, out _)))}]";
 
-        // A call that was restored after a crash must also have the same typed accessors.
-        private static string Describe(ModuleInput input) =>
-            $"{Encoding.UTF8.GetString(input.ToJson())}, times in [{string.Join(' ', input.Names.Where(name => input.TryGetTimes(name, out _)))}]";
-    }
+    private Call CallOf(ModuleCall call) => new(call.Module.Name, call.Input.Station, call.Input.TimeMs, describe(call.Input));
+
+    private sealed record Call(string Module, string Station, long TimeMs, string Input);
 
     private sealed class OfflineCalls : VirtualTimeNode
     {
-        public OfflineCalls(PipelineConfiguration pipeline, IReadOnlyList<LogRecord> records)
+        private readonly BacklogChecker checker;
+
+        public OfflineCalls(BacklogChecker checker, PipelineConfiguration pipeline, IReadOnlyList<LogRecord> records, long untilMs)
             : base(pipeline, records[0].TimestampMs, shards: 1, skipsIdleWork: true, divertsViewItems: false)
         {
+            this.checker = checker;
             foreach (var record in records) ReadAhead(record);
             foreach (var record in records)
             {
@@ -61,7 +71,7 @@ internal sealed class BacklogChecker
                 Apply(record);
             }
 
-            Advance(RecordAge.LiveMs);
+            AdvanceTo(untilMs);
         }
 
         public HashSet<Call> Calls { get; } = [];
@@ -72,8 +82,8 @@ internal sealed class BacklogChecker
 
         protected override CallOutcome? OnCall(ModuleCall call)
         {
-            Calls.Add(Call.Of(call));
-            return ResultOf(call);
+            Calls.Add(checker.CallOf(call));
+            return checker.resultOf(call);
         }
     }
 }

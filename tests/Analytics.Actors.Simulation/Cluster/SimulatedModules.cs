@@ -42,13 +42,18 @@ internal sealed class SimulatedModules(Cluster cluster)
         World.Log(() =>
             $"{process.Name} shard {call.Id.Shard}: {call.Module.Name} of {call.Input.Station} is called, trigger {call.Id.Trigger}, "
                 + $"attempt {call.Id.Attempt}: {saw}");
-        var result = cluster.Bug.Workload == WorkloadKind.Backlog ? BacklogChecker.ResultOf(call) : ResultOf(call);
-        // Failed attempts return a state too, which the station must ignore.
+        var result = cluster.Bug.Workload switch
+        {
+            WorkloadKind.Backlog => BacklogChecker.ResultOf(call),
+            WorkloadKind.Control => ControlModules.ResultOf(call),
+            _ => ResultOf(call),
+        };
+        // Failed attempts return a state and effects too, which the station must ignore.
         if (World.Chance(faults.CallHangs)) CompleteLate(process, call, World.Between(2_000, 25_000));
         else if (World.Chance(faults.CallLate)) CompleteLate(process, call, World.Between(1, 2_000));
-        else if (World.Chance(faults.CallFails)) Complete(process, call, new CallOutcome(CallOutcomeKind.Error, default, "simulated") { State = result.State });
+        else if (World.Chance(faults.CallFails)) Complete(process, call, new CallOutcome(CallOutcomeKind.Error, default, "simulated") { State = result.State, Effects = result.Effects });
         else if (World.Chance(faults.CallReturnsNothing))
-            Complete(process, call, new CallOutcome(CallOutcomeKind.Nothing, default, "") { State = result.State });
+            Complete(process, call, new CallOutcome(CallOutcomeKind.Nothing, default, "") { State = result.State, Effects = result.Effects });
         else Complete(process, call, result);
     }
 

@@ -12,11 +12,14 @@ namespace Analytics.Actors.Engine.Stations.Items;
 /// <remarks>Invariant: from the outcome of its call on, each checkpoint has an item either in the row of its station or in the outbox.</remarks>
 internal sealed class ItemSender
 {
+    /// <summary>An offline run has no merge, so only a single channel keeps the order of all items.</summary>
+    public const string OfflineLink = "#items";
+
     // A link of devices or of a module may fill this share of the outbox, so that the other messages and the uploads keep the rest.
     private const int OutboxShare = 8;
 
-    // An offline run has no merge, so only a single channel keeps the order of all items.
-    private const string OfflineLink = "items";
+    // No id and no name has a control character, so a shorter one sorts first.
+    private const char PathSeparator = '\u0001';
 
     private readonly StationContext context;
     private readonly ShardOutputs outputs;
@@ -38,6 +41,9 @@ internal sealed class ItemSender
 
     /// <summary>The index in its record of the station event that is being applied. Null for any other cause.</summary>
     public int? EventIndex { get; set; }
+
+    /// <summary>The place of the call whose outcome is being applied, or null.</summary>
+    public CallPlace? Returning { get; set; }
 
     /// <summary>Is called when a station's items have left.</summary>
     public Action<Station>? StationChanged { get; set; }
@@ -68,22 +74,21 @@ internal sealed class ItemSender
         return false;
     }
 
-    /// <summary>Returns the place of the present cause, or null if the module's calls need none.</summary>
+    /// <summary>Returns the place of a call for the present cause, or null if the module's calls need none.</summary>
     /// <param name="sequence">A number that is the same for all calls of the cause, and higher for each later cause.</param>
+    /// <param name="tag">Tells apart the calls of one module for one cause, and sorts in their order.</param>
     /// <param name="timerMs">The due time if the cause is the timer of a module.</param>
-    public CallPlace? PlaceOf(Station station, string module, long sequence, long? timerMs, long nowMs)
+    public CallPlace? PlaceOf(Station station, string module, long sequence, string tag, long? timerMs, long nowMs)
     {
         if (byModule.Count == 0 || !byModule.TryGetValue(module, out var group)) return null;
-        var clockMs = group.Clock.At(nowMs);
-        if (EventIndex is { } index && timerMs is null)
-        {
-            var key = outputs.Settings.ReportsLogEnds && group.Clock.Index > 0 ? group.Clock.KeyAt(nowMs) : new OrderKey(nowMs);
-            return new CallPlace(clockMs, sequence, key with { Path = FormattableString.Invariant($"{key.Path}{index:X8}") }) { SinceMs = nowMs };
-        }
-        // A timer that its own record has set for that moment follows the record. No id has a control character, so the path orders by id.
-        var followsRecord = station.Windows.LastRecordMs(group.Clock) >= clockMs;
-        return new CallPlace(clockMs, followsRecord ? sequence : 0, new OrderKey(timerMs ?? clockMs) { Path = station.Id + '\u0001' }) { SinceMs = nowMs };
+        var place = timerMs is null && Returning is { } earlier ? earlier : PlaceOfCause(station, group.Clock, sequence, timerMs, nowMs);
+        return place with { Key = place.Key with { Path = place.Key.Path + tag + PathSeparator } };
     }
+
+    /// <summary>Returns the place of a call whose wait for missing topics the present cause has ended. It precedes the cause's own call.</summary>
+    /// <param name="number">Counts the waits that the cause has ended.</param>
+    public CallPlace? PlaceAfterWait(Station station, string module, int number, long nowMs) => !byModule.ContainsKey(module) ? null
+        : PlaceOf(station, module, context.Calls.NextTriggerId, FormattableString.Invariant($"\0{number:X8}"), null, nowMs);
 
     /// <summary>Lets later items wait for a call that has its input.</summary>
     public void Track(Station station, Trigger trigger)
@@ -100,7 +105,7 @@ internal sealed class ItemSender
     public void Add(Station station, ModuleConfiguration module, Trigger trigger, IReadOnlyList<OutgoingItem> items, long nowMs)
     {
         // The call may have been stored under a pipeline in which its module sent nothing.
-        var place = trigger.Place ?? PlaceOf(station, module.Name, context.Calls.NextTriggerId, null, nowMs)!;
+        var place = trigger.Place ?? PlaceOf(station, module.Name, context.Calls.NextTriggerId, "", null, nowMs)!;
         foreach (var ofTopic in items.GroupBy(item => item.Topic))
         {
             var events = ItemEvents.Of(station, module, context.Pipeline.Topics[ofTopic.Key], [.. ofTopic]);
@@ -129,6 +134,19 @@ internal sealed class ItemSender
         return UnsentCount < count;
     }
 
+    private CallPlace PlaceOfCause(Station station, GroupClock clock, long sequence, long? timerMs, long nowMs)
+    {
+        var clockMs = clock.At(nowMs);
+        if (EventIndex is { } index && timerMs is null)
+        {
+            var key = clock.Index > 0 ? clock.KeyAt(nowMs) : new OrderKey(nowMs);
+            return new CallPlace(clockMs, sequence, key with { Path = FormattableString.Invariant($"{key.Path}{index:X8}") }) { SinceMs = nowMs };
+        }
+        // A timer that a record has set for its own moment follows that record.
+        var followsRecord = station.Windows.LastRecordMs(clock) >= clockMs;
+        return new CallPlace(clockMs, followsRecord ? sequence : 0, new OrderKey(timerMs ?? clockMs) { Path = station.Id + PathSeparator }) { SinceMs = nowMs };
+    }
+
     private ItemLink? LinkOf(UnsentItems items) => links.GetValueOrDefault((items.Module, items.Events.Topic));
 
     private void Send(UnsentItems items)
@@ -136,7 +154,7 @@ internal sealed class ItemSender
         var settings = outputs.Settings;
         var name = settings.ReportsLogEnds ? ItemLink.NameOf(items.Module, items.Events.Topic) : OfflineLink;
         var key = items.Place.Key;
-        var order = LinkOf(items) is { IsMerged: true, Number: var number } && settings.ReportsLogEnds
+        var order = LinkOf(items) is { Number: var number } link && (link.IsMerged || !settings.ReportsLogEnds)
             ? EventOrder.Of(key with { Hops = key.Hops + 1, Path = FormattableString.Invariant($"{key.Path}{number:X4}") })
             : null;
         // No other event can belong between those of one call, so one entry for each shard is enough.

@@ -197,7 +197,7 @@ internal sealed class FailedCallRun(DeadLetterRequest request, ReplayShard shard
         if (outcome is { IsSuccess: true, Effects.IsEmpty: false })
         {
             warnings.Add($"Module {module.Name} has set timers or sent items. A replay applies neither, because later calls have overtaken them. "
-                + $"To see them, run: analytics try {module.Name} --dead-letter ID");
+                + "To see them, run: analytics modules try --dead-letter ID");
         }
         return outcome with { State = default, Effects = null };
     }
