@@ -88,6 +88,8 @@ internal sealed class IdleClocks(
     public long TimerClockMs(ModuleConfiguration module, long nowMs)
     {
         var clock = clocks.Of(module);
+        // A virtual time moves only after all earlier records have been applied.
+        if (!settings.ReportsLogEnds) return clock.At(nowMs);
         if (!clock.IsLagging) return Math.Min(clock.RecordsAt(nowMs), module.Topics.Min(topic => IdleClockMs(topic, nowMs)));
         var mayAwaitProducers = !RecordAge.IsHistory(clock.At(nowMs), nowMs) && !ProgressOf(module).All(source => source.IsPastGrace(nowMs));
         return clock.HasAllRecords && !mayAwaitProducers ? clock.At(nowMs) : long.MinValue;

@@ -72,6 +72,8 @@ internal sealed class GroupMerge
     /// <summary>This merge, and the shard's merges of all groups whose events reach it. Their view of the sources stands for that of all senders.</summary>
     public GroupMerge[] WithUpstream { get; set; } = [];
 
+    public IReadOnlyList<GroupLink> Outgoing => outgoing;
+
     public GroupIntake Intake { get; }
 
     public TopicLoad Load { get; }

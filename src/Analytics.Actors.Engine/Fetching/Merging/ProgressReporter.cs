@@ -95,9 +95,13 @@ internal sealed class ProgressReporter(Shard shard, GroupLink link, GroupMerge m
     private OrderKey? PositionToReport()
     {
         if (merge.Wait != WaitReason.Receivers) return AfterRecord(committed.Position);
-        var oldest = Enumerable.Range(0, shard.Settings.ShardCount).SelectMany(to => shard.Messages.PendingFor(to, Channel).Take(1)).Min(KeyOf);
-        return AfterRecord(((OrderKey?[])[committed.Position, oldest, retiredUntil]).Max());
+        // The receivers of one link can wait for the items that another link causes.
+        var links = calls is null ? [link] : merge.Outgoing.Where(other => other is ItemLink);
+        return AfterRecord(((OrderKey?[])[committed.Position, links.Max(OldestPendingOf), retiredUntil]).Max());
     }
+
+    private OrderKey? OldestPendingOf(GroupLink pending) => Enumerable.Range(0, shard.Settings.ShardCount)
+        .SelectMany(to => shard.Messages.PendingFor(to, MessageChannel.OfGroup(pending.Name)).Take(1)).Min(KeyOf);
 
     // The devices of a shard forward all events of a record at once.
     private OrderKey? AfterRecord(OrderKey? position) => position is { } key && calls is null ? key with { Index = int.MaxValue } : position;

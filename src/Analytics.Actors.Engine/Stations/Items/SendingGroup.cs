@@ -38,8 +38,7 @@ internal sealed class SendingGroup(GroupClock clock, StationContext context)
     {
         var awaited = FindAwaitedCall(shard, nowMs);
         AwaitsCall = awaited is not null;
-        // A result can set a timer that the clock has already passed.
-        if (clock.IsLagging && !shard.IsAligning && context.TimersOf(clock).FirstDue(clock.LimitMs) is { DueMs: { } dueMs })
+        if (clock.IsLagging && !shard.IsAligning && FirstPassedTimerMs() is { } dueMs)
             awaited = Earlier(awaited, new CallPlace(dueMs, 0, new OrderKey(dueMs)) { SinceMs = nowMs });
         UnsentItems? next;
         while (unsent.TryPeek(out next, out _) && MayLeave(next.Place, awaited, shard, nowMs))
@@ -53,6 +52,9 @@ internal sealed class SendingGroup(GroupClock clock, StationContext context)
     }
 
     private static CallPlace? Earlier(CallPlace? one, CallPlace? other) => one is null || other?.Precedes(one) == true ? other : one;
+
+    // A result can set a timer that the clock has already passed, and a timer can wait for its sources.
+    private long? FirstPassedTimerMs() => DueTimes.Earlier(context.TimersOf(clock).FirstDue(clock.LimitMs)?.DueMs, context.WaitingTimers.FirstOfModules(clock));
 
     private bool MayLeave(CallPlace place, CallPlace? awaited, in ShardStanding shard, long nowMs)
     {

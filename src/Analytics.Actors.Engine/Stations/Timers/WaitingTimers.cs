@@ -36,6 +36,15 @@ internal sealed class WaitingTimers(IIdleClocks idleClocks, Predicate<ModuleConf
     public IEnumerable<string> StationsOn(GroupClock clock) =>
         queues.Values.Where(queue => queue.Clock == clock).SelectMany(queue => queue.Timers.StationsDueBy(long.MaxValue));
 
+    /// <summary>Returns the due time of the first waiting timer that a module has set on a clock, or null.</summary>
+    public long? FirstOfModules(GroupClock clock)
+    {
+        long? firstMs = null;
+        foreach (var queue in queues.Values)
+            if (queue.Clock == clock && queue.IsOfModule) firstMs = DueTimes.Earlier(firstMs, queue.Timers.FirstDue(long.MaxValue)?.DueMs);
+        return firstMs;
+    }
+
     /// <summary>Removes the timers whose sources the shard has read far enough, and passes each with its station and due time.</summary>
     public void Release(Action<GroupClock, string, long> released, long nowMs)
     {
@@ -59,7 +68,7 @@ internal sealed class WaitingTimers(IIdleClocks idleClocks, Predicate<ModuleConf
 
     // In a backlog, the merge waits for the receivers, and keeps the timers in their order.
     private SourceQueue QueueOf(GroupClock clock, ModuleConfiguration module) =>
-        new(clock, nowMs => !clock.IsLagging && awaitsReceivers(module) ? long.MinValue : idleClocks.TimerClockMs(module, nowMs));
+        new(clock, nowMs => !clock.IsLagging && awaitsReceivers(module) ? long.MinValue : idleClocks.TimerClockMs(module, nowMs)) { IsOfModule = true };
 
     private StationTimers? Await(SourceQueue queue, long dueMs, long nowMs)
     {
@@ -71,6 +80,8 @@ internal sealed class WaitingTimers(IIdleClocks idleClocks, Predicate<ModuleConf
     private sealed record SourceQueue(GroupClock Clock, Func<long, long> ReadUntilMs)
     {
         public StationTimers Timers { get; } = new() { AwaitsSources = true };
+
+        public bool IsOfModule { get; init; }
 
         public void Release(long untilMs, Action<GroupClock, string, long> released)
         {
