@@ -30,6 +30,8 @@ internal sealed class ChannelInput(GroupMerge merge, Shard shard, InboundChannel
 
     public override bool HasBacklog => report.HasBacklog;
 
+    public override bool IsUrgent => report.IsJammed && entries.TryPeek(out var next) && next.Entry.Sequence <= report.Sequence;
+
     /// <summary>True if the channel is retired, and neither of the two shards has entries for the other one.</summary>
     public bool IsDrained => isRetired && entries.Count == 0 && HasEnded && !IsSending;
 

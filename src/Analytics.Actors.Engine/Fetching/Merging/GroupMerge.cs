@@ -90,6 +90,9 @@ internal sealed class GroupMerge
 
     public bool HasRecords => inputs.HasRecords;
 
+    /// <summary>The key of the next head, if another shard has sent it.</summary>
+    public OrderKey? NextItem => (inputs.Oldest as ChannelInput)?.Key;
+
     public bool HasBacklog => inputs.Oldest?.HasBacklog == true;
 
     /// <summary>The key that the merge has reached, or null if it has applied nothing since it was last idle.</summary>

@@ -59,6 +59,9 @@ internal abstract class MergeInput(GroupMerge merge, InputProgress progress)
     /// <summary>False while the shard must first deliver the messages that the input has caused.</summary>
     public virtual bool MayTake => true;
 
+    /// <summary>True if the head must be taken regardless of older records.</summary>
+    public virtual bool IsUrgent => false;
+
     /// <summary>True if much more follows the head.</summary>
     public abstract bool HasBacklog { get; }
 

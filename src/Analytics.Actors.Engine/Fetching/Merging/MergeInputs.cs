@@ -64,10 +64,11 @@ internal sealed class MergeInputs(long startMs)
         return false;
     }
 
-    /// <summary>True if only records that reached the log after this head was fetched are older than it.</summary>
+    /// <summary>True if only records that reached the log after this head was fetched are older than it, or if it is urgent.</summary>
     public bool IsOverdue(MergeInput head, long nowMs)
     {
         if (!head.HasHead || nowMs - head.FetchedMs < SkewMs) return false;
+        if (head.IsUrgent) return true;
         foreach (var other in All)
         {
             if (other == head || other.CompleteMs >= head.FetchedMs + SkewMs) continue;

@@ -31,6 +31,9 @@ internal sealed class ProgressReporter(Shard shard, GroupLink link, GroupMerge m
 
     public string Channel { get; } = MessageChannel.OfGroup(link.Name);
 
+    private bool HasLateItem =>
+        calls is not null && merge.NextItem is { } next && OldestPendingOf(link) is { } sent && (next with { Hops = next.Hops + 1 }).Precedes(sent);
+
     /// <summary>Reports the end of a channel that this shard's pipeline no longer has. A shard with an older pipeline may yet get that channel.</summary>
     public static void RespondForRetired(Shard shard, int to, ProgressRequest request, ReaderRequests requests)
     {
@@ -72,6 +75,7 @@ internal sealed class ProgressReporter(Shard shard, GroupLink link, GroupMerge m
             Position = PositionToReport() is { } position ? EventOrder.Of(position) : null,
             HasBacklog = committed.HasBacklog || current.Snapshot.HasBacklog,
             IsBlocked = !brokers.IsRecent(nowMs) || isFull,
+            IsJammed = merge.Wait == WaitReason.Receivers && HasLateItem,
         };
         if (committed.CompleteMs > 0) report.CompleteAgeMs = Math.Max(0, nowMs - committed.CompleteMs);
         Send(to, report);
