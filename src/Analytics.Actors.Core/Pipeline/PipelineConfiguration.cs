@@ -123,6 +123,9 @@ internal sealed record PipelineConfiguration
     public bool IsRekeyedOutput(string topic) =>
         Topics[topic] is { OutputOf: { } writer, IsRekeyed: true } && Modules[writer] is { Enabled: true, Batch.HasHandler: false } && !PrecedesUpgrade;
 
+    /// <summary>True for a declaration that receives items from modules, with <c>from</c> or as a re-keyed output.</summary>
+    public bool IsItemTopic(string name) => Topics.TryGetValue(name, out var topic) && (topic.From.Count > 0 || IsRekeyedOutput(name));
+
     /// <summary>Returns the enabled modules whose items or re-keyed results a topic receives.</summary>
     public IEnumerable<ModuleConfiguration> SendersOf(string topic) =>
         IsRekeyedOutput(topic) ? [Modules[Topics[topic].OutputOf!]] : Topics[topic].From.Select(name => Modules[name]).Where(module => module.Enabled);
@@ -132,6 +135,7 @@ internal sealed record PipelineConfiguration
         !Modules[output.OutputOf!].Enabled ? $"module {output.OutputOf} is disabled in this pipeline, so other producers write the topic"
         : output.External ? "other producers also write to the topic (\"external\": true)"
         : output.Scope == TopicScope.Global ? "every station receives its records (scope \"global\")"
+        : output.IsRekeyed ? "a batch handler writes its records"
         : "the topic's declared record format differs from the upload format";
 
     /// <summary>True if new data in the topic triggers the module.</summary>

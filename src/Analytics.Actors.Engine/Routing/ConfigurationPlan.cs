@@ -52,7 +52,8 @@ internal sealed record ConfigurationPlan(
                 var written = new SectionDiff(SharedSources.Declaration(old, name, from.Protocol), SharedSources.Declaration(given, name, to.Protocol));
                 CompareTopics(before, after, written, changes, refused);
                 if (after.OutputOf is not null && DescribeSource(before, from) != DescribeSource(after, to))
-                    changes.Add(new($"topic {name}", "delivery of results to modules", DescribeSource(after, to)));
+                    changes.Add(DeliveryChange(after, from, to));
+                if (!before.From.SequenceEqual(after.From)) changes.Add(SenderChange(before, after, written, to));
             }
         }
 
@@ -109,7 +110,23 @@ internal sealed record ConfigurationPlan(
             new(SectionDiff.Section(old, section, name), SectionDiff.Section(given, section, name));
     }
 
-    private static string DescribeSource(TopicConfiguration topic, PipelineConfiguration pipeline) => topic.OutputOf is not { } module
+    private static PlannedChange DeliveryChange(TopicConfiguration output, PipelineConfiguration from, PipelineConfiguration to)
+    {
+        var leavesKafka = to.IsRekeyedOutput(output.Name) && from.SourceTopics.Any(topic => topic.Name == output.Name);
+        var loss = leavesKafka ? ". Results that are still on their way through Kafka do not reach these modules, so apply this without a backlog" : "";
+        return new($"topic {output.Name}", "delivery of results to modules", DescribeSource(output, to) + loss, leavesKafka);
+    }
+
+    private static PlannedChange SenderChange(TopicConfiguration before, TopicConfiguration after, SectionDiff written, PipelineConfiguration to)
+    {
+        var leavesKafka = before.From.Count == 0;
+        return new($"topic {after.Name}", written.Of("from"), (leavesKafka ? "consumption stops; " : "") + DescribeSource(after, to), leavesKafka);
+    }
+
+    private static string DescribeSource(TopicConfiguration topic, PipelineConfiguration pipeline) =>
+        topic.From.Count > 0 ? $"receives the items of {string.Join(", ", topic.From)}, without Kafka"
+        : pipeline.IsRekeyedOutput(topic.Name) ? $"each result of {topic.OutputOf} goes directly to the key that it names"
+        : topic.OutputOf is not { } module
         ? $"consumed {DescribeStart(topic.Start)} if the consumer group has no stored offset"
             + DescribeHistory(WarmHistory.Of(pipeline, pipeline.FindKafkaTopic(topic.SourceName) ?? topic))
         : pipeline.IsLocalOutput(topic.Name)

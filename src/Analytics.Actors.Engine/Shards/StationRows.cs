@@ -152,6 +152,10 @@ internal static class StationRows
     /// <summary>Returns the number of pending calls in a station's own row.</summary>
     public static int CountCalls(EntityState row) => StationState.Parser.ParseFrom(row.State).Triggers.Count;
 
+    /// <summary>Returns the timers of modules in a station's own row.</summary>
+    public static IEnumerable<ModuleTimer> TimersOf(EntityState row) =>
+        StationState.Parser.ParseFrom(row.State).Timers.Select(timer => new ModuleTimer(timer.Module, timer.Name, timer.DueMs));
+
     public static string WindowKey(string station, string topic) => station + KeySeparator + topic;
 
     /// <summary>Loads the windows of one station's declared topics from its rows.</summary>

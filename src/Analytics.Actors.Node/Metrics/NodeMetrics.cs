@@ -139,6 +139,7 @@ internal sealed class NodeMetrics : IDisposable
         Forecasts = new ForecastMetrics(meter);
         Guns = new GunMetrics(meter);
         History = new HistoryMetrics(meter);
+        Effects = new EffectMetrics(meter);
         Questions = new QuestionMetrics(meter);
         Notifications = new NotificationMetrics(meter);
         Executors = new ExecutorMetrics(meter);
@@ -172,6 +173,8 @@ internal sealed class NodeMetrics : IDisposable
     public GunMetrics Guns { get; }
 
     public HistoryMetrics History { get; }
+
+    public EffectMetrics Effects { get; }
 
     public QuestionMetrics Questions { get; }
 

@@ -14,16 +14,23 @@ internal static class OfflineModules
     /// <param name="withDependencies">False if the inputs are already complete, so that no other module has to run.</param>
     public static PipelineConfiguration Only(PipelineConfiguration pipeline, IReadOnlyCollection<string> modules, bool withDependencies = true)
     {
-        var needed = modules.ToHashSet(StringComparer.Ordinal);
-        for (var open = new Stack<string>(needed); withDependencies && open.TryPop(out var name);)
-        {
-            foreach (var source in pipeline.Modules[name].Topics.SelectMany(topic => pipeline.Topics[topic].Writers))
-                if (pipeline.Modules[source].Enabled && needed.Add(source)) open.Push(source);
-        }
+        var needed = withDependencies ? WithDependencies(pipeline, modules) : [.. modules];
 
         var selected = new OrderedDictionary<string, ModuleConfiguration>(StringComparer.Ordinal);
         foreach (var (name, module) in pipeline.Modules) selected.Add(name, module with { Enabled = needed.Contains(name) });
         return WithoutHandlers(pipeline with { Modules = selected }, modules);
+    }
+
+    /// <summary>Returns these modules, and the enabled modules whose results or items reach them directly or indirectly.</summary>
+    public static HashSet<string> WithDependencies(PipelineConfiguration pipeline, IEnumerable<string> modules)
+    {
+        var needed = modules.ToHashSet(StringComparer.Ordinal);
+        for (var open = new Stack<string>(needed); open.TryPop(out var name);)
+        {
+            foreach (var source in pipeline.Modules[name].Topics.SelectMany(topic => pipeline.Topics[topic].Writers))
+                if (pipeline.Modules[source].Enabled && needed.Add(source)) open.Push(source);
+        }
+        return needed;
     }
 
     /// <summary>Returns true if an enabled module reads this module's results or items. The reader can be the module itself.</summary>

@@ -1,12 +1,7 @@
-using System.Collections.Concurrent;
 using System.Text.Json;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Records;
-using Analytics.Actors.Engine.Stations;
-using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Node.Tracing;
@@ -18,26 +13,17 @@ namespace Analytics.Actors.Node.Testing;
 /// receives and the uploads that it produces. The input has the formats of <c>analytics trace</c>: lines of the form <c>{"topic": ..., "timestamp":
 /// MS, "value": ...}</c>, the output of <c>analytics records</c> or <c>kcat -J</c>, or plain record values.
 /// </summary>
-public sealed class PipelineRun
+public class PipelineRun
 {
-    private static readonly JsonDocumentOptions Deep = new() { MaxDepth = 256 };
-
-    private readonly ConcurrentQueue<(string Module, ModuleInput Input)> calls = new();
-    private readonly List<(string Module, JsonElement Value)> uploads = [];
-    private readonly List<(string Module, JsonElement Value)> results = [];
-    private readonly List<(string Module, (string Station, string Reason) Call)> noResults = [];
-    private readonly ConcurrentDictionary<(string Module, string Station), JsonElement> states = new();
-    private readonly ConcurrentDictionary<ModuleInput, Exception> exceptions = new();
-    private readonly List<CallFailure> failures = [];
-    private readonly List<JsonElement> deadLetters = [];
     private readonly PipelineConfiguration pipeline;
-    private readonly HashSet<string> withoutCode = [];
+    private readonly IReadOnlySet<string> withoutCode;
+    private readonly RunLog log;
     private readonly HashSet<CallFailure> expected = [];
 
-    private PipelineRun(PipelineConfiguration pipeline) => this.pipeline = pipeline;
+    private protected PipelineRun(RunSetup setup) => (pipeline, withoutCode, log) = (setup.Pipeline, setup.WithoutCode, setup.Log);
 
     /// <summary>Gets the dead letters, each with a <c>reason</c> and a <c>detail</c>. For failed module calls, see <see cref="FailuresOf"/>.</summary>
-    public IReadOnlyList<JsonElement> DeadLetters => deadLetters;
+    public IReadOnlyList<JsonElement> DeadLetters => [.. log.DeadLetters];
 
     /// <summary>Processes all records and then advances virtual time by 60 seconds, so that the timers and deadlines in that period fire.</summary>
     /// <remarks>After a failed call, the queries throw <see cref="InvalidOperationException"/>, unless the test has expected the failure by calling
@@ -57,64 +43,59 @@ public sealed class PipelineRun
     /// <param name="handlers">Batch handler instances to run. Each one replaces the handler that the pipeline declares for its module.</param>
     public static async Task<PipelineRun> OfAsync(string pipelineFile, string records, IReadOnlyList<IModule> modules, IReadOnlyList<IBatchHandler> handlers)
     {
-        var pipeline = InputFiles.Pipeline(pipelineFile);
-        var run = new PipelineRun(pipeline);
-        // The code of a replaced module need not have been built.
-        var toLoad = pipeline.Modules.ToDictionary(
-            entry => entry.Key, entry => modules.Any(given => given.Name == entry.Key) ? entry.Value with { Code = null } : entry.Value);
-        await using var loaded = LocalModules.Load(pipeline with { Modules = toLoad }, CodeOptions.Beside(pipelineFile), Console.Error);
-        var all = new Dictionary<string, IModule>(loaded.ByName, StringComparer.Ordinal);
-        foreach (var module in modules)
-        {
-            if (pipeline.Modules.GetValueOrDefault(module.Name) is { } declared
-                && ModuleDeclaration.Mismatch(module, declared, pipeline) is { } mismatch)
-                throw new ModuleLoadException($"Cannot run module {module.Name}: {mismatch}.");
-        }
-
-        foreach (var module in modules.Concat(handlers.Select(handler => new HandlerModule(handler))))
-        {
-            run.CheckName(module.Name);
-            all[module.Name] = ModuleVersions.WithVersion(module, loaded.CreateLog(module.Name));
-        }
-
-        run.withoutCode.UnionWith(pipeline.Modules.Values.Where(module => module.Enabled).Select(module => module.Name).Except(all.Keys));
-        ModuleDeclaration.Announce(all, pipeline);
-        run.Process(all, records);
-        return run;
+        var setup = await RunSetup.LoadAsync(pipelineFile, modules, handlers).ConfigureAwait(false);
+        await using var disposal = setup.ConfigureAwait(false);
+        await setup.RunAsync(() =>
+            TraceFile.Run(setup.Pipeline, setup.Modules, "records", records, setup.Effects, settleMs: OfflineRunner.SettleMs, decorate: setup.Log.Watch))
+            .ConfigureAwait(false);
+        return new PipelineRun(setup);
     }
+
+    /// <summary>Starts a run that the test drives step by step. Its virtual time moves only with those steps.</summary>
+    /// <param name="pipelineFile">The path of the pipeline file. Its module code is loaded from the <c>modules</c> folder next to it.</param>
+    /// <param name="modules">Module instances to run. Each one replaces any other module of the same name.</param>
+    /// <exception cref="BadArgumentsException">The pipeline is invalid. The message gives the location of the error.</exception>
+    public static Task<PipelineSteps> StartAsync(string pipelineFile, params IReadOnlyList<IModule> modules) => StartAsync(pipelineFile, modules, []);
+
+    /// <inheritdoc cref="StartAsync(string, IReadOnlyList{IModule})" />
+    /// <param name="pipelineFile">The path of the pipeline file.</param>
+    /// <param name="modules">Module instances to run. Each one replaces any other module of the same name.</param>
+    /// <param name="handlers">Batch handler instances to run. Each one replaces the handler that the pipeline declares for its module.</param>
+    public static async Task<PipelineSteps> StartAsync(string pipelineFile, IReadOnlyList<IModule> modules, IReadOnlyList<IBatchHandler> handlers) =>
+        new(await RunSetup.LoadAsync(pipelineFile, modules, handlers).ConfigureAwait(false));
 
     /// <summary>Returns this run if it has no failed call and no dead letter.</summary>
     /// <exception cref="InvalidOperationException">Describes the first failure, and has the module's exception as its inner exception.</exception>
     public PipelineRun EnsureSuccess()
     {
-        if (failures is [var failure, ..]) throw new InvalidOperationException(failure.ToString(), failure.Exception);
-        if (deadLetters is [var deadLetter, ..]) throw new InvalidOperationException($"The run has a dead letter: {deadLetter}");
+        if (log.Failures.TryPeek(out var failure)) throw new InvalidOperationException(failure.ToString(), failure.Exception);
+        if (log.DeadLetters.TryPeek(out var deadLetter)) throw new InvalidOperationException($"The run has a dead letter: {deadLetter}");
         return this;
     }
 
     /// <summary>Returns the failed calls of the module and of its batch handler, in call order, and marks them as expected.</summary>
     public IReadOnlyList<CallFailure> FailuresOf(string module)
     {
-        CheckName(module);
-        var found = failures.FindAll(failure => failure.Module == module || failure.Module == HandlerModule.NameFor(module));
+        RunSetup.CheckName(pipeline, module);
+        var found = log.Failures.Where(failure => failure.Module == module || failure.Module == HandlerModule.NameFor(module)).ToList();
         expected.UnionWith(found);
         return found;
     }
 
     /// <summary>Returns the inputs that the module was called with, in call order.</summary>
-    public IReadOnlyList<ModuleInput> InputsOf(string module) => Select(calls, module);
+    public IReadOnlyList<ModuleInput> InputsOf(string module) => Select(log.Calls, module);
 
     /// <summary>Returns the module's per-station results in upload order. For a module with a batch handler, these are the handler's inputs.</summary>
-    public IReadOnlyList<JsonElement> ResultsOf(string module) => Select(results, module);
+    public IReadOnlyList<JsonElement> ResultsOf(string module) => Select(log.Results, module);
 
     /// <summary>Returns the batches that the module's batch handler was called with, in call order. Each retry repeats its batch.</summary>
     public IReadOnlyList<BatchResults> HandlerCallsOf(string module) => [.. InputsOf(HandlerModule.NameFor(module)).Select(HandlerModule.Read)];
 
     /// <summary>Returns the uploads that would be written to the module's output topic, in order.</summary>
-    public IReadOnlyList<JsonElement> UploadsOf(string module) => Select(uploads, module);
+    public IReadOnlyList<JsonElement> UploadsOf(string module) => Select(log.Uploads, module);
 
     /// <summary>Returns the module's calls that ended with <see cref="ModuleResult.NoResult"/>, in call order.</summary>
-    public IReadOnlyList<(string Station, string Reason)> NoResultsOf(string module) => Select(noResults, module);
+    public IReadOnlyList<(string Station, string Reason)> NoResultsOf(string module) => Select(log.NoResults, module);
 
     /// <summary>
     /// Returns the private state that the module's last successful call left for the station, or null if there is none. For the state that each call
@@ -123,7 +104,17 @@ public sealed class PipelineRun
     public JsonElement? StateOf(string module, string station)
     {
         CheckQuery(module);
-        return states.TryGetValue((module, station), out var state) && state.GetPropertyCount() > 0 ? state : null;
+        return log.States.TryGetValue((module, station), out var state) && state.GetPropertyCount() > 0 ? state : null;
+    }
+
+    /// <summary>Returns the items that the module's successful calls have sent, in order.</summary>
+    public IReadOnlyList<(string Topic, string Key, JsonElement Item)> ItemsOf(string module) => Select(log.Items, module);
+
+    /// <summary>Returns the due times of the module's pending timers for the station, by name.</summary>
+    public IReadOnlyDictionary<string, DateTimeOffset> TimersOf(string module, string station)
+    {
+        CheckQuery(module);
+        return log.Timers.Where(timer => timer.Key.Module == module && timer.Key.Station == station).ToDictionary(timer => timer.Key.Name, timer => timer.Value);
     }
 
     private List<T> Select<T>(IEnumerable<(string Module, T Value)> entries, string module)
@@ -132,99 +123,14 @@ public sealed class PipelineRun
         var found = entries.Where(entry => entry.Module == module).Select(entry => entry.Value).ToList();
         // The records can supply the outcomes of a module without code.
         if (found.Count == 0 && withoutCode.Contains(module))
-            throw new ArgumentException($"Module {module} has no code in this run. Pass it to OfAsync", nameof(module));
+            throw new ArgumentException($"Module {module} has no code in this run. Pass it to OfAsync or StartAsync", nameof(module));
         return found;
-    }
-
-    private void CheckName(string module)
-    {
-        var names = pipeline.Modules.Keys.Concat(pipeline.Handlers.Select(handler => handler.Name)).ToList();
-        if (!names.Contains(module))
-            throw new ArgumentException($"The pipeline does not declare \"{module}\"{NearestName.Suggest(module, names)}", nameof(module));
     }
 
     private void CheckQuery(string module)
     {
-        CheckName(module);
-        if (failures.Find(failure => !expected.Contains(failure)) is { } unexpected)
+        RunSetup.CheckName(pipeline, module);
+        if (log.Failures.FirstOrDefault(failure => !expected.Contains(failure)) is { } unexpected)
             throw new InvalidOperationException($"{unexpected}\nIf the test expects this failure, call FailuresOf first.", unexpected.Exception);
-    }
-
-    private void Process(Dictionary<string, IModule> modules, string records)
-    {
-        using var effects = new StringWriter();
-        var recorders = modules.ToDictionary(entry => entry.Key, IModule (entry) => new Recorder(entry.Key, entry.Value, this));
-        TraceFile.Run(pipeline, recorders, "records", records, effects, settleMs: OfflineRunner.SettleMs, decorate: trace => new FailureObserver(trace, this));
-        var lines = effects.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries);
-        foreach (var line in lines.Where(line => line.StartsWith("{\"event\":\"nothing\"", StringComparison.Ordinal)))
-        {
-            var call = JsonElement.Parse(line);
-            noResults.Add((call.GetProperty("module").GetString()!, (call.GetProperty("station").GetString()!, call.GetProperty("reason").GetString()!)));
-        }
-
-        HashSet<(string Module, string? Batch, int Revision)> handled = [];
-        foreach (var line in lines)
-        {
-            if (line.StartsWith("{\"event\":\"upload\"", StringComparison.Ordinal)) AddUpload(JsonElement.Parse(line, Deep));
-            if (line.StartsWith("{\"event\":\"dead-letter\"", StringComparison.Ordinal)) deadLetters.Add(JsonElement.Parse(line));
-            if (!line.StartsWith("{\"event\":\"handler\"", StringComparison.Ordinal)) continue;
-            var call = JsonElement.Parse(line, Deep);
-            var module = call.GetProperty("module").GetString()!;
-            if (handled.Add((module, call.GetProperty("batch").GetString(), call.GetProperty("revision").GetInt32())))
-                results.AddRange(call.GetProperty("results").EnumerateArray().Select(result => (module, result)));
-        }
-    }
-
-    private void AddUpload(JsonElement effect)
-    {
-        var value = effect.GetProperty("value");
-        var isCustom = effect.TryGetProperty("handler", out var name);
-        if (!isCustom && !value.TryGetProperty("module", out name)) return;
-        var module = name.GetString()!;
-        uploads.Add((module, value));
-        if (isCustom) return;
-        if (value.TryGetProperty("stations", out var stations) || value.TryGetProperty("results", out stations))
-            results.AddRange(stations.EnumerateArray().Select(result => (module, result)));
-        else results.Add((module, value.GetProperty("output")));
-    }
-
-    private sealed class FailureObserver(IOfflineObserver trace, PipelineRun run) : IOfflineObserver
-    {
-        public CallOutcome? OnCall(OfflineRunner runner, ModuleCall call)
-        {
-            var outcome = trace.OnCall(runner, call);
-            run.exceptions.TryRemove(call.Input, out var exception);
-            if (outcome is not { IsSuccess: false } failed || AttemptPolicy.IsRetried(call.Module, call.Id.Attempt, failed)) return outcome;
-            run.failures.Add(new CallFailure(call.Module.Name, call.Input.Station, failed.Reason, exception));
-            return outcome;
-        }
-
-        public void OnEvent(OfflineRunner runner, ShardEvent happened) => trace.OnEvent(runner, happened);
-
-        public void OnRecord(in LogRecord record) => trace.OnRecord(record);
-    }
-
-    private sealed class Recorder(string name, IModule module, PipelineRun run) : IModule
-    {
-        public string Name => name;
-
-        public async ValueTask<ModuleResult> CallAsync(ModuleInput input, CancellationToken cancellation)
-        {
-            run.calls.Enqueue((name, input));
-            ModuleResult result;
-            try
-            {
-                result = await module.CallAsync(input, cancellation).ConfigureAwait(false);
-            }
-            catch (Exception failure) when (!cancellation.IsCancellationRequested)
-            {
-                run.exceptions[input] = failure;
-                throw;
-            }
-
-            if (!result.State.IsEmpty && CallOutcome.Of(result).Kind != CallOutcomeKind.Error)
-                run.states[(name, input.Station)] = JsonElement.Parse(result.State.Span);
-            return result;
-        }
     }
 }

@@ -61,6 +61,8 @@ internal static partial class RecordDefaults
                 ?? throw new TraceInputException(
                     $"{file}:{line.Line}: the record has no topic, and the topic cannot be inferred from the pipeline. Pass --topic TOPIC. "
                         + RecordedLines.Form);
+            if (pipeline.Topics.GetValueOrDefault(name) is { From: [var sender, ..] })
+                throw new TraceInputException($"{file}:{line.Line}: {name} is no Kafka topic. It receives the items of modules such as {sender}.");
             return pipeline.Topics.GetValueOrDefault(name)?.SourceName ?? name;
         }
 

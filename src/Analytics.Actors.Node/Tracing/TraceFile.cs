@@ -45,8 +45,7 @@ internal static class TraceFile
         var byHand = lines.Where(line => line.Outcome is not null).Select(line => Text(line.Outcome!.Value, "module", Where(line)))
             .ToHashSet(StringComparer.Ordinal);
         var startMs = lines.Select(line => line.VirtualTimeMs).FirstOrDefault(time => time != RecordTimestamp.None);
-        var buffer = new ArrayBufferWriter<byte>(4096);
-        var observer = new TraceObserver(pipeline, modules, byHand, fields => Write(buffer, output, fields), cancellation);
+        var observer = new TraceObserver(pipeline, modules, byHand, WriterTo(output), cancellation);
         var runner = new OfflineRunner(
             pipeline, decorate?.Invoke(observer) ?? summary?.Watch(observer) ?? observer, startMs, shards, realTimeMs: RealTimeMs(isLive));
         foreach (var line in isLive ? [] : RecordedLine.LookupRecords(pipeline, lines)) line.ReadAheadIn(runner);
@@ -62,6 +61,13 @@ internal static class TraceFile
         runner.Advance(settleMs);
 
         string Where(RecordedLine line) => $"{file}:{line.Line}";
+    }
+
+    /// <summary>Returns a function that writes the fields of an effect as one line.</summary>
+    public static Action<IReadOnlyList<(string Name, object Value)>> WriterTo(TextWriter output)
+    {
+        var buffer = new ArrayBufferWriter<byte>(4096);
+        return fields => Write(buffer, output, fields);
     }
 
     private static long RealTimeMs(bool isLive) => isLive ? 0 : DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();

@@ -333,16 +333,26 @@ internal static class CommandRoot
             HelpName = "TIME",
             CustomParser = Duration,
         };
+        var steps = new Option<bool>("--steps")
+        {
+            Description = "With --records -, run each line at once and end its effects with the event \"step\". The Python test kit uses this.",
+        };
         var command = new Command("trace",
             "Run saved records through the engine on virtual time, without Kafka or a database. Print each effect as a JSON line.")
         {
-            records, encoding, topic, settle, pipeline,
+            records, encoding, topic, settle, steps, pipeline,
         };
         TableOptions.AddTo(command);
-        command.SetAction((parse, cancellation) => TraceCommand.RunAsync(
-            parse.GetValue(records)!, TableOptions.Read(parse, parse.GetValue(encoding), parse.GetValue(topic), cancellation),
-            parse.GetValue(settle),
-            parse.GetValue(pipeline) ?? InputFiles.DefaultPipeline, parse.InvocationConfiguration.Output));
+        command.SetAction((parse, cancellation) =>
+        {
+            var files = parse.GetValue(records)!;
+            var settings = TableOptions.Read(parse, parse.GetValue(encoding), parse.GetValue(topic), cancellation);
+            var pipelineFile = parse.GetValue(pipeline) ?? InputFiles.DefaultPipeline;
+            var output = parse.InvocationConfiguration.Output;
+            if (!parse.GetValue(steps)) return TraceCommand.RunAsync(files, settings, parse.GetValue(settle), pipelineFile, output);
+            if (files is not ["-"]) throw new BadArgumentsException("--steps reads standard input. Pass --records -.");
+            return TraceCommand.RunStepsAsync(pipelineFile, Console.In, output, settings.Error, cancellation);
+        });
         HelpWithExamples.AddTo(command, """
             Examples:
               analytics trace --records records.jsonl

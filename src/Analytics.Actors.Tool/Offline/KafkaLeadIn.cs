@@ -41,7 +41,7 @@ internal static class KafkaLeadIn
             var needed = new LeadIn(0, 0);
             foreach (var reader in pipeline.Modules.Values.Where(reader => reader.Enabled))
             {
-                foreach (var output in reader.Topics.Select(name => pipeline.Topics[name]).Where(topic => topic.OutputOf == module.Name))
+                foreach (var output in reader.Topics.Select(name => pipeline.Topics[name]).Where(topic => topic.Writers.Contains(module.Name)))
                     needed = needed.Union(LeadOf(output, reader));
             }
 
@@ -69,13 +69,12 @@ internal static class KafkaLeadIn
             {
                 foreach (var topic in module.Topics.Select(name => pipeline.Topics[name]))
                 {
-                    if (topic.OutputOf is not { } source || !pipeline.Modules[source].Enabled) continue;
                     // A call sees only the result that has just triggered it if nothing else triggers the module and the window keeps
                     // nothing else.
-                    var isAlwaysNew = topic is { Window: 1, Mode: UpdateMode.Append or UpdateMode.Replace }
+                    var isAlwaysNew = topic is { Window: 1, Mode: UpdateMode.Append or UpdateMode.Replace, From.Count: 0 }
                         && module is { IntervalMs: null, Span: null }
                         && LeadIn.Triggers(pipeline, module).SequenceEqual([topic.Name]);
-                    if (!isAlwaysNew || called.Contains(module.Name)) called.Add(source);
+                    if (!isAlwaysNew || called.Contains(module.Name)) called.UnionWith(topic.Writers.Where(source => pipeline.Modules[source].Enabled));
                 }
             }
         }

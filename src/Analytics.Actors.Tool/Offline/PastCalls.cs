@@ -18,6 +18,10 @@ internal sealed class PastCalls(
 
     private readonly HashSet<string> calledEarly = KafkaLeadIn.CalledInLeadIn(pipeline, stateful);
 
+    // The calls of all stations can affect the station of interest if they send items, or produce the input of a sender.
+    private readonly HashSet<string> senders = [.. OfflineModules.WithDependencies(
+        pipeline, pipeline.Topics.Keys.SelectMany(pipeline.SendersOf).Select(module => module.Name))];
+
     /// <summary>The time of the first call of interest, in Unix milliseconds.</summary>
     public long FromMs { get; init; } = long.MinValue;
 
@@ -47,7 +51,7 @@ internal sealed class PastCalls(
     /// <summary>Returns true if the call belongs to the range or can affect a call in it.</summary>
     public bool IsNeeded(ModuleCall call)
     {
-        var isShared = call.Module.HandlerOf is not null
+        var isShared = call.Module.HandlerOf is not null || senders.Contains(call.Module.Name)
             || pipeline.Topics.GetValueOrDefault(call.Module.OutputTopic) is { Scope: TopicScope.Global };
         return (isShared || call.Input.Station == (station ?? call.Input.Station)) && call.Input.TimeMs < UntilMs
             && (call.Input.TimeMs >= FromMs || calledEarly.Contains(call.Module.HandlerOf ?? call.Module.Name));

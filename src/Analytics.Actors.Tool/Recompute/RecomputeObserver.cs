@@ -68,7 +68,7 @@ internal sealed class RecomputeObserver(RecomputeRequest request, PastCalls call
     public static string? NumberedPrefix(PipelineConfiguration pipeline, string batchId, string station) =>
         batchId.Split(':') is [var topic, _, .., { Length: > 0 } number] && number.All(char.IsAsciiDigit)
             && batchId == $"{topic}:{station}:{number}"
-        && pipeline.Topics.GetValueOrDefault(topic) is { BatchesByRecord: false } ? $"{topic}:{station}" : null;
+        && (pipeline.Topics.GetValueOrDefault(topic) is { BatchesByRecord: false } || pipeline.IsItemTopic(topic)) ? $"{topic}:{station}" : null;
 
     public CallOutcome? OnCall(OfflineRunner runner, ModuleCall call)
     {

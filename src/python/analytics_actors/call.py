@@ -83,18 +83,28 @@ class WithEffects(NamedTuple):
     effects: bytes
 
 
+def time_of(unix_ms: int) -> datetime:
+    """Return a time of the node in UTC."""
+    return _EPOCH + unix_ms * _MILLISECOND
+
+
+def unix_ms_of(time: datetime) -> int:
+    """Return a time with a zone as the node counts it."""
+    return (time - _EPOCH) // _MILLISECOND
+
+
 def split_context(stored: bytes) -> Tuple[CallContext, bytes]:
     """Return the context and the private state that WorkerMessages.StateOf has joined."""
     line, _, state = stored.partition(b"\n")
     cause = json.loads(line)
-    return CallContext(_EPOCH + cause["time"] * _MILLISECOND, cause["topic"], cause["timer"], cause["lag"] * _MILLISECOND), state
+    return CallContext(time_of(cause["time"]), cause["topic"], cause["timer"], cause["lag"] * _MILLISECOND), state
 
 
 def attach_effects(returned: Any, call: CallContext) -> WithEffects:
     """Add the timers and items to a call's return value. The format must match CallEffects.cs."""
     fields: List[bytes] = []
     if call.timers:
-        timers = {name: None if at is None else (at - _EPOCH) // _MILLISECOND for name, at in call.timers.items()}
+        timers = {name: None if at is None else unix_ms_of(at) for name, at in call.timers.items()}
         fields.append(b'"timers":' + json.dumps(timers).encode())
     if call._items:
         items = (b'{"topic":%b,"key":%b,"item":%b}' % (json.dumps(topic).encode(), json.dumps(key).encode(), item) for topic, key, item in call._items)

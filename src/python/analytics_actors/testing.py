@@ -9,74 +9,26 @@ import inspect
 import json
 import os
 import subprocess
-import warnings
 from pathlib import Path
-from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Tuple, Union
+from typing import Any, Callable, Dict, Iterable, Mapping, Optional, Union
 
 from . import program
-from .arrays import restore_arrays
+from .call import CallContext
 from .groups import check_returned, state_of
 from .kit_loop import run_async
+from .kit_run import Run, refuse_failures, warn_of_losses
+from .kit_steps import Steps
 from .losses import ConversionWarning, as_warnings
 from .results import to_reply
-from .saved_input import SavedInput, load_input
+from .saved_input import SavedInput, load_call, load_input
 from .state import encode_state, read_state
 
-__all__ = ["ConversionWarning", "Run", "SavedInput", "call", "call_vectorized", "load_input", "run", "run_async"]
+__all__ = ["ConversionWarning", "Run", "SavedInput", "Steps", "call", "call_vectorized", "load_call", "load_input", "run", "run_async", "start"]
 
 Records = Union[str, "os.PathLike[str]", Iterable[Mapping[str, Any]]]
 
 # So much time passes after the last record: what waits for time is done then.
 SETTLE_MS = 60_000
-
-# The text must match ConversionLoss.cs.
-_LOSS_PREFIX = "Lossy conversion in module "
-
-
-class Run:
-    """What became of the records."""
-
-    def __init__(self, effects: List[Dict[str, Any]]) -> None:
-        self.effects = effects
-        """Everything that happened, in order, as ``analytics trace`` tells it."""
-
-    def inputs(self, module: str) -> List[Tuple[str, Dict[str, Any]]]:
-        """The calls of a module: (station_id, module_input), as its function gets them."""
-        calls = [effect for effect in self.effects if effect["event"] == "call" and effect["module"] == module]
-        return [(call["station"], restore_arrays(call["input"], call.get("arrays", ()))) for call in calls]
-
-    def uploads(self, module: str) -> List[Dict[str, Any]]:
-        """What went to the module's output topic. For a module with a batch handler, these are the handler's return values."""
-        return [effect["value"] for effect in self.effects if effect["event"] == "upload" and effect.get("handler", effect["value"].get("module")) == module]
-
-    def results(self, module: str) -> List[Dict[str, Any]]:
-        """The module's results, a station each, ``station_id`` included. For a module with a batch handler, these are the handler's inputs."""
-        found: List[Dict[str, Any]] = []
-        handled = set()
-        for effect in self.effects:
-            if effect["event"] == "handler" and effect["module"] == module and (effect["batch"], effect["revision"]) not in handled:
-                handled.add((effect["batch"], effect["revision"]))
-                found += effect["results"]
-            elif effect["event"] == "upload" and "handler" not in effect and (upload := effect["value"]).get("module") == module:
-                found += upload.get("stations", upload.get("results", [upload.get("output")]))
-        return found
-
-    def handler_calls(self, module: str) -> List[Tuple[str, List[Dict[str, Any]]]]:
-        """The calls of a module's batch handler: (batch_id, results). Each retry repeats its batch."""
-        return [(effect["batch"], effect["results"]) for effect in self.effects if effect["event"] == "handler" and effect["module"] == module]
-
-    def no_results(self, module: str) -> List[Tuple[str, str]]:
-        """The calls of a module that returned ``NoResult``: (station_id, reason)."""
-        return [(effect["station"], effect["reason"]) for effect in self.effects if effect["event"] == "nothing" and effect["module"] == module]
-
-    def failures(self, module: str) -> List[Tuple[str, str]]:
-        """The calls of a module that failed after their retries: (station_id, reason). A batch handler has the batch id in place of the station."""
-        return [(effect["station"], effect["reason"]) for effect in self.effects if effect["event"] == "failed" and effect["module"] == module]
-
-    @property
-    def dead_letters(self) -> List[Dict[str, Any]]:
-        """What could not be used, with the reason."""
-        return [effect for effect in self.effects if effect["event"] == "dead-letter"]
 
 
 def run(
@@ -101,16 +53,16 @@ def run(
     done = subprocess.run(command, input=lines, capture_output=True, encoding="utf-8", check=False)
     if done.returncode != 0:
         raise RuntimeError(f"analytics trace failed: {done.stderr.strip()}")
-    for line in done.stderr.splitlines():
-        if line.startswith(_LOSS_PREFIX):
-            warnings.warn(line, ConversionWarning, stacklevel=2)
+    warn_of_losses(done.stderr)
     effects = [json.loads(line) for line in done.stdout.splitlines()]
-    failed = next((effect for effect in effects if effect["event"] == "failed"), None)
-    if failed and not expect_failures:
-        raise AssertionError(
-            f"Module {failed['module']} failed for {failed['station']}: {failed['reason']}\nIf the test expects failures, pass expect_failures=True."
-        )
+    if not expect_failures:
+        refuse_failures(effects)
     return Run(effects)
+
+
+def start(pipeline: Union[str, "os.PathLike[str]"] = "cluster-config/pipeline.json", expect_failures: bool = False) -> Steps:
+    """Starts a run that the test drives step by step. Use it in a ``with`` statement. The parameters are those of ``run``."""
+    return Steps(Path(pipeline), expect_failures)
 
 
 def call(function: Callable[..., Any], station_id: str, module_input: Mapping[str, Any], state: Dict[str, Any], **keywords: Any) -> Any:
@@ -126,7 +78,8 @@ def call(function: Callable[..., Any], station_id: str, module_input: Mapping[st
         _check_result(returned)
         saved = read_state(encode_state(attempt))
     state.clear()
-    state.update(saved)
+    if not _is_forgotten(keywords.get("call")):
+        state.update(saved)
     return returned
 
 
@@ -148,7 +101,12 @@ def call_vectorized(
         if state is not None and attempt is not None:
             succeeded = [station for station in inputs if not isinstance(returned.get(station), BaseException)]
             state.update({station: read_state(encode_state(state_of(attempt, station))) for station in succeeded})
+            state.update({station: {} for station in succeeded if _is_forgotten(keywords.get("call", {}).get(station))})
     return dict(returned)
+
+
+def _is_forgotten(context: Any) -> bool:
+    return isinstance(context, CallContext) and context.is_forgotten
 
 
 def _check_result(returned: Any) -> None:

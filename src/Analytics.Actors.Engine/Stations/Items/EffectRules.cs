@@ -29,6 +29,9 @@ internal sealed class EffectRules(PipelineConfiguration pipeline, int recordByte
     // The warnings of a trial must not mix with those of real windows.
     private readonly WindowContexts trials = new(pipeline.TimeZone, aheadMaxMs);
 
+    /// <summary>Returns the rules for calls whose effects are only shown.</summary>
+    public static EffectRules Of(PipelineConfiguration pipeline, int recordBytesMax) => new(pipeline, recordBytesMax, long.MaxValue);
+
     /// <summary>Returns the outcome with normalized keys, or an error if its effects are invalid.</summary>
     /// <param name="timers">The names of the module's timers for this key before the call.</param>
     public CallOutcome Check(ModuleConfiguration module, in CallCause cause, IEnumerable<string> timers, in CallOutcome outcome, long clockMs)

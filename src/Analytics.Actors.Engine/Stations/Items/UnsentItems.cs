@@ -16,6 +16,8 @@ internal sealed class UnsentItems(Station station, string module, CallPlace plac
 
     public int Bytes { get; } = events.CalculateSize();
 
+    public int Count => events.Events.Sum(routed => routed.Items.Count);
+
     public UnsentItemsState Save() => new() { Module = module, Place = place.Save(), Events = events };
 }
 

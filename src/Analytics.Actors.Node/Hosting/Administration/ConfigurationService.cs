@@ -122,7 +122,10 @@ internal sealed class ConfigurationService(NodeContext node, NodeConnections con
         if (await store.ReadConfigurationAsync(null, cancellation).ConfigureAwait(false) is not { PrecedesUpgrade: true } current) return;
         var comment = $"upgrade: all nodes run {ProductVersion.Text}";
         var nowMs = node.Dependencies.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        var change = new ConfigurationChange(current.Number, current.Text, node.Options.NodeId, nowMs, comment, Reroutes: true);
+        // Results that are on their way through Kafka would miss their readers, so only the operator may switch a re-keyed output to items.
+        var (before, after) = (versions.Parse(current), versions.Parse(current with { PrecedesUpgrade = false }));
+        var text = StoredPipelines.KeepInKafka(current.Text, [.. before.SourceTopics.Select(topic => topic.Name).Where(after.IsItemTopic)]);
+        var change = new ConfigurationChange(current.Number, text, node.Options.NodeId, nowMs, comment, Reroutes: true);
         var outcome = await store.ApplyConfigurationAsync(change, cancellation).ConfigureAwait(false);
         if (outcome.Applied) node.Observer.ConfigurationApplied(outcome.Current, change.By, comment);
         watcher.Refresh();

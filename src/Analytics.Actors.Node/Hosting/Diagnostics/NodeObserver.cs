@@ -239,6 +239,15 @@ internal sealed class NodeObserver : IDisposable
                 case RecordFiltered skipped:
                     Metrics.RecordSkipped(skipped.Topic);
                     break;
+                case TimerChanged change:
+                    Metrics.Effects.Timer(change.Module, change.DueMs is null ? "canceled" : "set");
+                    break;
+                case TimerFired { Module: { } module }:
+                    Metrics.Effects.Timer(module, "fired");
+                    break;
+                case ItemsSent sent:
+                    Metrics.Effects.Items(sent.Module, sent.Topic, sent.Items.Count);
+                    break;
                 case OrderLate late:
                     Metrics.LateItems(late.Topic, late.Count);
                     break;

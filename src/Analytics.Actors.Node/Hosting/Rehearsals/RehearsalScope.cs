@@ -62,6 +62,7 @@ internal sealed record RehearsalScope(IReadOnlyList<string> Modules, IReadOnlyLi
             var isRewritten = affected.Exists(module => module.Name == topic.OutputOf);
             if (!isRewritten) return ObstacleInStored(topic, stored);
             var writer = topic.OutputOf!;
+            if (next.IsRekeyedOutput(topic.Name)) return $"receives the results of {writer} from other stations";
             if (!next.IsLocalOutput(topic.Name)) return $"receives the results of {writer} through Kafka";
             var isCalled = writer == reader.Name || called.Contains(writer);
             return isCalled ? null : $"depends on {writer}, which is not called";

@@ -3,6 +3,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Stations;
+using Analytics.Actors.Engine.Stations.Items;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
 using Analytics.Actors.Node.Modules;
@@ -166,7 +167,8 @@ internal sealed class RehearsedVersion : IRehearsedVersion, IAsyncDisposable
         if (input is null) return null;
         for (var attempt = 1; ; attempt++)
         {
-            var outcome = await AttemptAsync(new ModuleCall(default, module, input) { Order = CallOrder.Replay }, cancellation).ConfigureAwait(false);
+            var returned = await AttemptAsync(new ModuleCall(default, module, input) { Order = CallOrder.Replay }, cancellation).ConfigureAwait(false);
+            var outcome = EffectRules.Of(pipeline, node.Options.MaxRecordBytes).Check(module, input.Cause, [], returned, input.TimeMs);
             if (RecordSize.OfOutcome(outcome.Json.Length) > node.Options.MaxRecordBytes)
                 return new CallOutcome(CallOutcomeKind.Error, default, $"the result is {outcome.Json.Length} bytes, and fits into no record of maxRecordBytes");
             if (!AttemptPolicy.IsRetried(module, attempt, outcome)) return outcome;

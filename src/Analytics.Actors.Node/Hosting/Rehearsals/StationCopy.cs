@@ -60,19 +60,22 @@ internal sealed class StationCopy
 
         var (span, entries) = OldestSpanOf(module);
         CapturedTopic[] topics = [.. module.Topics.Select(topic => Capture(topic, entries.GetValueOrDefault(topic, windows[topic])))];
-        var needsNoTrigger = span is not null || module.IntervalMs is not null;
-        var hasTrigger = Array.Exists(topics, topic => IsFresh(topic) && pipeline.Triggers(topic.Topic, module));
-        if (!needsNoTrigger && !hasTrigger) return null;
+        var hasInterval = module.IntervalMs is not null && Array.Exists(topics, topic => topic.Status != TopicStatus.Missing);
+        var trigger = topics.Where(topic => IsFresh(topic) && pipeline.Triggers(topic.Topic, module)).Select(topic => topic.Topic)
+            .MaxBy(topic => windows[topic].NewestTimeMs);
+        if (span is null && !hasInterval && trigger is null) return null;
+        var cause = new CallCause(span is null && trigger is not null ? new CauseName(trigger, null) : null, timeMs);
         var missing = topics.Count(topic => topic.Status == TopicStatus.Missing && module.RequiredTopics.Contains(topic.Topic));
         var isReady = module.IsCompleteWithout(missing) || module.OnIncomplete == IncompletePolicy.Call;
         if (!isReady) return null;
-        return ForRehearsal(module, new CapturedInput(timeMs, topics).ToModuleInput(stored.Id, span, default));
+        return ForRehearsal(module, new CapturedInput(timeMs, topics).ToModuleInput(stored.Id, span, default, cause));
     }
 
     /// <param name="outcome">Null if the module was skipped.</param>
     public void Apply(ModuleConfiguration module, CallOutcome? outcome)
     {
         if (outcome is { IsSuccess: true, State: { IsEmpty: false } state }) states[module.Name] = ModuleStates.HasFields(state.Span) ? state : default;
+        if (outcome?.Effects is { Forgets: true }) states.Remove(module.Name);
         if (!windows.TryGetValue(module.OutputTopic, out var window)) return;
         outputs[module.OutputTopic] = outcome?.Kind == CallOutcomeKind.Result;
         if (outcome is { Kind: CallOutcomeKind.Result, Json: var json }) window.Receive(new WindowEvent([UploadWriter.Item(stored.Id, json)], timeMs), timeMs);
@@ -103,7 +106,7 @@ internal sealed class StationCopy
 
     private ModuleInput ForRehearsal(ModuleConfiguration module, ModuleInput input) => new(input.Station, input.TimeMs, input.Fragments, input.Quality)
     {
-        Span = input.Span, State = states.GetValueOrDefault(module.Name), IsRehearsal = true,
+        Span = input.Span, Cause = input.Cause, State = states.GetValueOrDefault(module.Name), IsRehearsal = true,
     };
 
     // Closed event-time windows are not kept, so the module gets the entries that an open one has so far.

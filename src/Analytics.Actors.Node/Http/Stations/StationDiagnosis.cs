@@ -94,7 +94,7 @@ internal sealed class StationDiagnosis
         windows = station.Windows.Concat(station.Globals).ToDictionary(window => window.Topic, StringComparer.Ordinal);
         entries = DeviceViews.EntriesOf(pipeline, station);
         var consumed = pipeline.SourceTopics.Select(topic => topic.Name).ToHashSet(StringComparer.Ordinal);
-        statuses = pipeline.Topics.Values.Where(topic => consumed.Contains(topic.SourceName)).Select(StatusOf)
+        statuses = pipeline.Topics.Values.Where(topic => consumed.Contains(topic.SourceName) || pipeline.SendersOf(topic.Name).Any()).Select(StatusOf)
             .ToDictionary(status => status.Topic, StringComparer.Ordinal);
         modules = [.. pipeline.Modules.Values.Where(module => module.Enabled).Select(StateOf)];
     }
@@ -112,7 +112,7 @@ internal sealed class StationDiagnosis
     /// <param name="Missing">The required topics without data, which prevent the module from being called.</param>
     private sealed record ModuleState(string Module, string State, long? AtMs, string Why, string Next, IReadOnlyList<string> Missing);
 
-    private bool Exists => station.Windows.Any(window => !window.IsEmpty) || station.IsPaused || station.Calls.Count > 0;
+    private bool Exists => station.Windows.Any(window => !window.IsEmpty) || station.IsPaused || station.Calls.Count > 0 || station.Timers.Count > 0;
 
     /// <summary>Returns whether a diagnosis says only that the station is unknown.</summary>
     public static bool IsUnknownStation(JsonObject diagnosis) => diagnosis["topics"] is JsonArray { Count: 0 } && !IsDevice(diagnosis);
@@ -149,7 +149,7 @@ internal sealed class StationDiagnosis
         [
             .. OfStation(), .. OfOutages(), .. OfGuns(), .. OfEntries(), .. OfOpenPeriods(), .. OfNew(),
             .. OfRecords(isLost: true), .. OfModules(isProblem: true), .. OfSlowCalls(), .. OfRecords(isLost: false), .. OfCharger(),
-            .. OfLag(), .. OfAbsent(), .. OfModules(isProblem: false), .. OfReasons(),
+            .. OfLag(), .. OfAbsent(), .. OfModules(isProblem: false), .. OfReasons(), .. OfTimers(), .. OfUnsentItems(),
         ];
         var findings = found.OrderByDescending(finding => finding.IsProblem).ToList();
         var isOk = !findings.Exists(finding => finding.IsProblem);
@@ -234,6 +234,21 @@ internal sealed class StationDiagnosis
     }
 
     private IEnumerable<Finding> OfOutages() => facts.Outages.Select(outage => new Finding(outage.Text, "", "analytics modules list"));
+
+    private IEnumerable<Finding> OfTimers() =>
+        from timer in station.Timers.OrderBy(timer => timer.DueMs).DistinctBy(timer => timer.Module)
+        let others = station.Timers.Count(other => other.Module == timer.Module) - 1
+        let wait = timer.DueMs < now.ToUnixTimeMilliseconds() ? "It waits until the shard has processed the records that precede it." : ""
+        select new Finding(
+            $"Module {timer.Module} has the timer \"{timer.Name}\" for {RecordTimestamp.Format(timer.DueMs)}{(others > 0 ? $", and {others} more" : "")}.",
+            wait, $"analytics station {id}", IsProblem: false);
+
+    private IEnumerable<Finding> OfUnsentItems() =>
+        from unsent in station.UnsentItems
+        group unsent.Count by (unsent.Module, unsent.Topic) into counts
+        select new Finding(
+            $"Module {counts.Key.Module} has items for {counts.Key.Topic} that have not left yet: {counts.Sum()}.",
+            "They wait for the calls of earlier records and timers in this shard.", "analytics modules list", IsProblem: false);
 
     private IEnumerable<Finding> OfEntries()
     {
@@ -362,7 +377,7 @@ internal sealed class StationDiagnosis
         if (absent.Count > 0)
             yield return new Finding(
                 $"The station has no data from {string.Join(", ", absent)}.",
-                $"No record has arrived, or the data has expired. {Needing(absent)}",
+                $"No record has arrived, or the data has expired. {SendersOf(absent)}{Needing(absent)}",
                 statuses[absent[0]].Next, IsProblem: !Exists || !modules.Exists(module => module.State is Succeeds or Pending or NoResult));
         else if (!Exists)
             yield return new Finding(
@@ -393,6 +408,10 @@ internal sealed class StationDiagnosis
             $"The latest call of module {module.Module} returned no result: {last.Reason}", "",
             $"analytics modules try {module.Module} --station {id}", false);
 
+    private string SendersOf(List<string> topics) => string.Concat(
+        from topic in topics.Where(pipeline.IsItemTopic)
+        select $"{topic} receives the items of {string.Join(", ", pipeline.Topics[topic].Writers)}. ");
+
     private string Needing(List<string> topics)
     {
         var needing = modules.Where(module => module.State != Succeeds && module.Missing.Any(topics.Contains))
@@ -410,6 +429,7 @@ internal sealed class StationDiagnosis
         var window = windows.GetValueOrDefault(topic.Name);
         // The command "records" cannot resolve the devices of a lookup that comes from a topic.
         var only = topic.Scope == TopicScope.Global || topic.Lookup is { Entries: null } ? "" : $" --station {id}";
+        var records = $"analytics records {topic.SourceName}{only}";
         var warnings = facts.Issues.Where(
             note => note.Origin == name && note is { Kind: not (StationIssue.DeadLetter or StationIssue.Call), Total: null })
             .ToList();
@@ -442,7 +462,7 @@ internal sealed class StationDiagnosis
         return Of(Held, window.ArrivedMs, remark);
 
         TopicStatus Of(string state, long? arrivedMs, string why, string? next = null) =>
-            new(name, state, arrivedMs, window?.NewestMs, why, next ?? $"analytics records {topic.SourceName}{only}");
+            new(name, state, arrivedMs, window?.NewestMs, why, next ?? (pipeline.IsItemTopic(name) ? "analytics modules list" : records));
     }
 
     // The station's shard does not learn that a result was too large or too late for its upload.
@@ -491,7 +511,7 @@ internal sealed class StationDiagnosis
         if (missing.Count > 0 && missing.TrueForAll(topic => windows.GetValueOrDefault(topic)?.FirstPeriod is not null))
             return Is(NotCalled, $"it waits for the first period of {string.Join(", ", missing)} to close",
                 $"analytics station {id} --watch");
-        if (missing.Exists(topic => pipeline.Topics[topic].OutputOf is null))
+        if (missing.Exists(topic => pipeline.Topics[topic].OutputOf is null || pipeline.IsItemTopic(topic)))
             return Is(Misses, string.Join(", ", missing), statuses.GetValueOrDefault(missing[0])?.Next ?? $"analytics station {id}");
         if (missing.Count > 0)
             return Is(Waits, string.Join(", ", missing.Select(topic => pipeline.Topics[topic].OutputOf)), $"analytics station {id}");

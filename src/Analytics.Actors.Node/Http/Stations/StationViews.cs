@@ -13,6 +13,7 @@ using Analytics.Actors.Engine.Forecasts;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Engine.Stations;
+using Analytics.Actors.Engine.Stations.Timers;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Http.Fleet;
 using Analytics.Actors.Node.Http.Peers;
@@ -69,6 +70,11 @@ internal sealed record CapturedStation(
 
     /// <summary>The pending calls of a station that is not in memory.</summary>
     public int StoredCalls { get; init; }
+
+    public IReadOnlyList<ModuleTimer> Timers { get; init; } = [];
+
+    /// <summary>The items that wait for the calls of earlier causes, as one number for each call and topic.</summary>
+    public IReadOnlyList<(string Module, string Topic, int Count)> UnsentItems { get; init; } = [];
 
     /// <summary>The last call of each module since the station was loaded.</summary>
     public IReadOnlyList<(string Module, EndedCall Call)> LastCalls { get; init; } = [];
@@ -194,6 +200,8 @@ internal static class StationViews
             Clock = station.Windows.Clock,
             Scores = ScoresOf(station.Forecasts),
             States = [.. station.States?.All ?? []],
+            Timers = [.. station.ModuleTimers?.All ?? []],
+            UnsentItems = [.. from unsent in station.Items?.Unsent ?? [] select (unsent.Module, unsent.Events.Topic, unsent.Count)],
             Results = [.. station.Calls.Queues.Values.Where(queue => !queue.LastResult.IsEmpty).Select(queue => (queue.Name, queue.LastResult))],
             LastCalls = [.. station.Calls.Queues.Values.Where(queue => queue.LastCall is not null).Select(queue => (queue.Name, queue.LastCall!.Value))],
         };
@@ -225,6 +233,7 @@ internal static class StationViews
             IsPaused = isPaused,
             Clock = zone,
             StoredCalls = rows.Where(row => row.Kind == EntityKind.Station).Sum(StationRows.CountCalls),
+            Timers = [.. rows.Where(row => row.Kind == EntityKind.Station).SelectMany(StationRows.TimersOf)],
             Scores = ScoresOf(rows.Select(row => ForecastRows.Read(row, node.Pipeline)).OfType<StationForecast>()),
             States = [.. rows.Select(ModuleStateRows.Read).OfType<ModuleState>()],
             Windows = windows.ConvertAll(Capture),
@@ -336,6 +345,12 @@ internal static class StationViews
                 ["captured"] = call.CapturedMs,
                 ["due"] = call.DueMs,
                 ["batches"] = new JsonArray([.. call.Batches.Select(batch => (JsonNode)batch)]),
+            })]),
+            ["timers"] = new JsonArray([.. station.Timers.OrderBy(timer => timer.DueMs).Select(timer => (JsonNode)new JsonObject
+            {
+                ["module"] = timer.Module,
+                ["name"] = timer.Name,
+                ["due"] = timer.DueMs,
             })]),
             ["answers"] = new JsonArray([.. station.Recent.Select(outcome => (JsonNode)new JsonObject
             {

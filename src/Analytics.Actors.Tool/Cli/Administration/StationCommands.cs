@@ -262,6 +262,11 @@ internal sealed class StationCommands(CliContext context)
                 call["captured"] is { } taken ? Ago(taken, now) + " ago" : "-",
                 Until(call["due"], now), Names(call["batches"]),
             ]), TableWidth))]);
+        var timers = station["timers"] as JsonArray ?? [];
+        if (timers.Count > 0) text.AddRange(["", "timers", Indented(Render(
+            ["module…", "name…", "time", "due"],
+            timers.Select(timer => (IReadOnlyList<string>)[Text(timer!["module"]), Text(timer["name"]), Time(timer["due"]!), Until(timer["due"], now)]),
+            TableWidth))]);
         var outcomes = station["answers"] as JsonArray ?? [];
         text.AddRange(LastCalls([.. outcomes.Select(outcome => (JsonObject)outcome!)]));
         if (outcomes.Count > 0) text.AddRange(["", "recent outcomes", Indented(Render(

@@ -48,6 +48,30 @@ internal static class TraceCommand
         return CommandRoot.Done;
     }
 
+    /// <summary>Serves the Python test kit. Each line of the input is a step, and a line with the event <c>step</c> ends its effects.</summary>
+    public static async Task<int> RunStepsAsync(string pipelineFile, TextReader input, TextWriter output, TextWriter error, CancellationToken cancellation)
+    {
+        var pipeline = InputFiles.Pipeline(pipelineFile);
+        await using var modules = LocalModules.Load(pipeline, NodeConfiguration.CodeFor(pipelineFile), error);
+        var write = TraceFile.WriterTo(output);
+        var steps = new TraceSteps(pipeline, new TraceObserver(pipeline, modules.ByName, new HashSet<string>(), write, cancellation));
+        write([("event", "step"), ("time", steps.NowMs)]);
+        while (await input.ReadLineAsync(cancellation).ConfigureAwait(false) is { } text)
+        {
+            try
+            {
+                using var line = new MemoryStream(Encoding.UTF8.GetBytes(text));
+                foreach (var step in new RecordedLines("step", form: RecordedForm.Records).Read(line)) steps.Apply(step);
+                write([("event", "step"), ("time", steps.NowMs)]);
+            }
+            catch (TraceInputException wrong)
+            {
+                write([("event", "step"), ("time", steps.NowMs), ("error", wrong.Message)]);
+            }
+        }
+        return CommandRoot.Done;
+    }
+
     /// <summary>Passes text on in blocks, because standard output flushes every write.</summary>
     private sealed class BlockWriter(TextWriter target) : TextWriter
     {

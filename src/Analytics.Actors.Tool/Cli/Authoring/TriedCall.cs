@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Engine.Stations.Items;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Workers;
@@ -21,6 +22,8 @@ internal sealed record TriedCall(ModuleConfiguration Declared, bool AsJson, Text
     /// True if the input lacks the state of earlier calls, so that the result of a module with private state would be wrong.
     /// </summary>
     public bool StopsAtState { get; init; }
+
+    public required EffectRules Rules { get; init; }
 
     /// <summary>Receives the input, unless it is null.</summary>
     public PendingFile? InputFile { get; init; }
@@ -54,7 +57,8 @@ internal sealed record TriedCall(ModuleConfiguration Declared, bool AsJson, Text
                 .ConfigureAwait(false);
             if (StopsAtState && !result.State.IsEmpty) return null;
             var took = Stopwatch.GetElapsedTime(begun).TotalMilliseconds;
-            if (CallOutcome.Of(result) is { Kind: CallOutcomeKind.Error } invalid) throw new ModuleCallException(invalid.Reason);
+            var outcome = Rules.Check(declared, input.Cause, [], CallOutcome.Of(result), input.TimeMs);
+            if (outcome.Kind == CallOutcomeKind.Error) throw new ModuleCallException(outcome.Reason);
             var returned = result.IsNothing ? null : JsonNode.Parse(result.Json.Span);
             var text = returned is not null ? ModuleCommands.Summarize(returned.AsObject())
                 : result.Reason is null ? "  no result" : $"  no result: {result.Reason}";
@@ -65,6 +69,11 @@ internal sealed record TriedCall(ModuleConfiguration Declared, bool AsJson, Text
             {
                 text += $"\n\nNew private state ({result.State.Length} bytes, not saved)\n{ModuleCommands.Summarize(state)}";
                 json["state"] = state;
+            }
+            if (outcome.Effects is { IsEmpty: false } effects)
+            {
+                text += $"\n\nTimers and items (not applied)\n{string.Join('\n', EffectViews.Describe(effects).Select(line => $"  {Visible(line)}"))}";
+                json["effects"] = EffectViews.ToJson(effects);
             }
 
             await output.WriteLineAsync(asJson ? Json(json) : $"Result after {ModuleCommands.CallDuration(took)}\n{text}")

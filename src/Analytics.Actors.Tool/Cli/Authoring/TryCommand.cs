@@ -7,6 +7,7 @@ using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Engine.Positions;
 using Analytics.Actors.Engine.Replays;
+using Analytics.Actors.Engine.Stations.Items;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Configuration.PipelineTables;
 using Analytics.Actors.Node.Http.Stations;
@@ -183,7 +184,7 @@ internal sealed class TryCommand
             : await DebuggedModule.LoadAsync(configured, wanted, options, ReadsStandardInput(parse), error, warn, cancellation)
                 .ConfigureAwait(false);
         // A debugged call must run only once, so it cannot be the call that shows whether the module keeps state.
-        HashSet<string> stateful = debugged?.Module.Workers.Code is { TakesState: true } ? [wanted] : [];
+        HashSet<string> stateful = debugged?.Module.Workers.Code is { TakesState: true } or { TakesCall: true } ? [wanted] : [];
         var needsWorker = debugged is null || (isPast && KafkaLeadIn.CalledInLeadIn(configured, stateful).Contains(wanted));
         var withCode = needsWorker ? configured : OfflineModules.Without(configured, wanted);
         await using var modules = LocalModules.Load(withCode, options.Code, error, options.WorkersOf, warn);
@@ -223,7 +224,7 @@ internal sealed class TryCommand
                 {
                     // Users try a new module before the cluster has it.
                     var called = configured.Modules[wanted];
-                    var source = (called.TriggerTopics ?? called.Topics).MinBy(read => configured.Topics[read].OutputOf is null ? 0 : 1);
+                    var source = (called.TriggerTopics ?? called.Topics).MinBy(read => configured.Topics[read].Writers.Count);
                     throw new BadArgumentsException(
                         $"{refused.Message}\nTo try the module before you deploy it, run: {RecordsExample(configured, source, wanted, id)}");
                 }
@@ -233,7 +234,7 @@ internal sealed class TryCommand
 
         var call = new TriedCall(configured.Modules[wanted], apiView.AsJson(parse), parse.InvocationConfiguration.Output, error)
         {
-            StopsAtState = isPast && !stateful.Contains(wanted), InputFile = inputFile,
+            StopsAtState = isPast && !stateful.Contains(wanted), InputFile = inputFile, Rules = EffectRules.Of(configured, options.MaxRecordBytes),
         };
         using var interrupts = debugged is null ? null : StopSignals.LeaveInterruptsToChild();
         if (await call.RunAsync(module, given!, cancellation).ConfigureAwait(false) is { } code)

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Analytics.Actors.Core.Modules;
 
 namespace Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
 
@@ -99,10 +100,15 @@ internal sealed class ResultProfile
     public const int FieldsMax = 1_000;
     private const int NameLengthMax = 100, IdDigits = 3;
 
-    public ResultProfile(ReadOnlyMemory<byte> json)
+    public ResultProfile(ReadOnlyMemory<byte> json) => AddFields(JsonElement.Parse(json.Span), null);
+
+    /// <summary>Profiles a successful call. Its items count as the fields <c>send(TOPIC)</c>, and its timers as <c>timer(NAME)</c>.</summary>
+    public ResultProfile(CallOutcome outcome)
+        : this(outcome.Kind == CallOutcomeKind.Result ? outcome.Json : "{}"u8.ToArray())
     {
-        using var document = JsonDocument.Parse(json);
-        AddFields(document.RootElement, null);
+        foreach (var item in outcome.Effects?.Items ?? []) AddField($"send({item.Topic})", null, JsonElement.Parse(item.Json.Span));
+        foreach (var (name, dueMs) in outcome.Effects?.Timers ?? [])
+            AddField($"timer({(IsId(name) ? "*" : name)})", null, JsonSerializer.SerializeToElement(dueMs is null ? "canceled" : "set"));
     }
 
     public OrderedDictionary<string, ResultField> Fields { get; } = new(StringComparer.Ordinal);
@@ -116,11 +122,16 @@ internal sealed class ResultProfile
         {
             var name = field.Name.Length <= NameLengthMax ? field.Name : string.Concat(field.Name.EnumerateRunes().Take(NameLengthMax));
             var path = parent is null ? name : $"{parent}.{(IsId(name) ? "*" : name)}";
-            var isNew = !Fields.ContainsKey(path);
-            if (isNew && Fields.Count >= FieldsMax) continue;
-            if (isNew) Fields.Add(path, new ResultField(parent));
-            AddValue(field.Value, path, Fields[path], 0);
+            AddField(path, parent, field.Value);
         }
+    }
+
+    private void AddField(string path, string? parent, JsonElement value)
+    {
+        var isNew = !Fields.ContainsKey(path);
+        if (isNew && Fields.Count >= FieldsMax) return;
+        if (isNew) Fields.Add(path, new ResultField(parent));
+        AddValue(value, path, Fields[path], 0);
     }
 
     private void AddValue(JsonElement value, string path, ResultField profile, int depth)

@@ -5,7 +5,7 @@ namespace Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
 /// <summary>The consecutive calls of one version of a module for one station. They end with the first failure.</summary>
 internal sealed class ModuleRun
 {
-    /// <summary>The result of each round, or null if the round had none.</summary>
+    /// <summary>The result, timers and items of each round, or null if the round had none.</summary>
     public List<ResultProfile?> Results { get; } = [];
 
     public CallOutcome? Failure { get; private set; }
@@ -21,7 +21,7 @@ internal sealed class ModuleRun
     /// <param name="outcome">Null if the module was skipped.</param>
     public void Add(CallOutcome? outcome)
     {
-        Results.Add(outcome is { Kind: CallOutcomeKind.Result, Json: var json } ? new ResultProfile(json) : null);
+        Results.Add(outcome is { Kind: CallOutcomeKind.Result } or { IsSuccess: true, Effects.IsEmpty: false } ? new ResultProfile(outcome.Value) : null);
         if (outcome is { IsSuccess: true, DurationUs: var us }) DurationMs = Math.Min(DurationMs ?? double.MaxValue, us / 1000.0);
         else Failure ??= outcome;
     }
