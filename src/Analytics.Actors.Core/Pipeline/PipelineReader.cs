@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Core.Pipeline.Items;
 using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Core.Pipeline;

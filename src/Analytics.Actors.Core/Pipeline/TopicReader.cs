@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Core.Pipeline.Items;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Transforms;
 

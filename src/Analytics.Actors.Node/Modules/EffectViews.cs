@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Records.Timestamps;
 
 namespace Analytics.Actors.Node.Modules;
 

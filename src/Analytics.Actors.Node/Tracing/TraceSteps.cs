@@ -1,6 +1,6 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Node.Offline;
 
 namespace Analytics.Actors.Node.Tracing;

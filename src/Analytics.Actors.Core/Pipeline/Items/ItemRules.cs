@@ -1,6 +1,6 @@
 using Analytics.Actors.Core.Configuration;
 
-namespace Analytics.Actors.Core.Pipeline;
+namespace Analytics.Actors.Core.Pipeline.Items;
 
 /// <summary>Reads and validates the declarations whose items come from modules.</summary>
 internal static class ItemRules

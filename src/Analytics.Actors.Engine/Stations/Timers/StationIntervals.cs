@@ -2,9 +2,8 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Engine.Outputs;
-using Analytics.Actors.Engine.Stations.Timers;
 
-namespace Analytics.Actors.Engine.Stations;
+namespace Analytics.Actors.Engine.Stations.Timers;
 
 /// <summary>The next due time, in ms, of a module that runs at a fixed interval.</summary>
 internal readonly record struct Interval(string Name, long DueMs) : INamed;

@@ -6,7 +6,7 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Stations.Timers;
 
-namespace Analytics.Actors.Engine.Stations;
+namespace Analytics.Actors.Engine.Stations.Items;
 
 /// <summary>Applies what a successful call leaves behind: its private state, its timers and its items.</summary>
 /// <remarks>Invariant <c>effects-once</c>: they change the station together with the call's outcome, so one checkpoint has all or none of them.</remarks>
