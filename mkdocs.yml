@@ -30,6 +30,7 @@ nav:
   - Tutorials:
       - csharp-tutorial.md
       - tutorial.md
+      - grid-tutorial.md
       - model-tutorial.md
       - log-tutorial.md
   - How-to:
@@ -88,6 +89,7 @@ nav:
       - Modules:
           - reference/module-runtime.md
           - reference/module-failures.md
+          - reference/timers-and-items.md
           - reference/csharp-modules.md
           - reference/evaluation.md
           - reference/module-settings.md

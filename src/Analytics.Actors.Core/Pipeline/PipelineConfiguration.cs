@@ -154,8 +154,9 @@ internal sealed record PipelineConfiguration
         {
             var wanted = Modules.Values.Where(module => module.Enabled).SelectMany(module => module.Topics)
                 .ToHashSet(StringComparer.Ordinal);
-            return KafkaTopics.Where(
-                topic => topic.OutputOf is null || (wanted.Contains(topic.Name) && (topic.External || !(IsLocalOutput(topic.Name) || IsRekeyedOutput(topic.Name)))));
+            return KafkaTopics.Where(topic => topic.OutputOf is null || (wanted.Contains(topic.Name) && IsReadBack(topic)));
+
+            bool IsReadBack(TopicConfiguration output) => output.External || !(IsLocalOutput(output.Name) || IsRekeyedOutput(output.Name));
         }
     }
 

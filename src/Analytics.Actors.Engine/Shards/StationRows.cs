@@ -144,7 +144,8 @@ internal static class StationRows
 
     /// <summary>True if an actor's own row holds nothing but its wake time, as the row of a device does.</summary>
     public static bool HasOnlyWakeTime(EntityState row) =>
-        StationState.Parser.ParseFrom(row.State) is { Paused: false, Triggers.Count: 0, Waiting.Count: 0, Intervals.Count: 0, Timers.Count: 0, Unsent.Count: 0 };
+        StationState.Parser.ParseFrom(row.State)
+            is { Paused: false, Triggers.Count: 0, Waiting.Count: 0, Intervals.Count: 0, Timers.Count: 0, Unsent.Count: 0 };
 
     /// <summary>Returns true if the station's own row shows that an operator has paused the station.</summary>
     public static bool IsPaused(EntityState row) => StationState.Parser.ParseFrom(row.State).Paused;
@@ -247,7 +248,8 @@ internal static class StationRows
 
         foreach (var interval in state.Intervals) station.Intervals.Restore(new Interval(interval.Module, interval.DueMs));
         foreach (var timer in state.Timers) (station.ModuleTimers ??= new ModuleTimers()).Add(new ModuleTimer(timer.Module, timer.Name, timer.DueMs));
-        foreach (var unsent in state.Unsent) station.Context.Items.Hold(new UnsentItems(station, unsent.Module, CallPlace.Of(unsent.Place, nowMs), unsent.Events));
+        foreach (var unsent in state.Unsent)
+            station.Context.Items.Hold(new UnsentItems(station, unsent.Module, CallPlace.Of(unsent.Place, nowMs), unsent.Events));
         if (state.Listed.Count > 0) (station.Items ??= new StationItems()).Listed.AddRange(state.Listed);
     }
 

@@ -177,7 +177,8 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
         items[0] = item.WrittenMemory;
         var window = Windows.Of(this, output);
         var stationEvent = new StationEvent(
-            new SourcePartition(output.Name, 0, 0), new EventOffset(StationEvent.NoOffset, 0, 0), window.Context.GroupClock.At(nowMs), items, default, default, null);
+            new SourcePartition(output.Name, 0, 0), new EventOffset(StationEvent.NoOffset, 0, 0), window.Context.GroupClock.At(nowMs),
+                items, default, default, null);
         var change = Windows.Receive(this, window, stationEvent, nowMs);
         if (change.Changed) context.Outputs.ReportStored(id, output.Name);
         if (change.Changed) Intervals.Start(this, isWarm: false, nowMs);

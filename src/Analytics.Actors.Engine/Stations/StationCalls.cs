@@ -118,7 +118,8 @@ internal partial struct StationCalls
 
             var cause = new Cause(timer is not null && step.IsDirect ? new CauseName(null, timer) : step.Cause, recordMs, ownSpan, traceParent)
             {
-                Place = station.Context.Items.PlaceOf(station, step.Module.Name, sequence, timer ?? ownSpan?.Start ?? "", timer is null ? null : recordMs, nowMs),
+                Place = station.Context.Items.PlaceOf(
+                    station, step.Module.Name, sequence, timer ?? ownSpan?.Start ?? "", timer is null ? null : recordMs, nowMs),
             };
             var trigger = isTick && HasFailedDependency(step) ? Skip(station, step.Module, pending, NoOutputReason, nowMs)
                 : Fire(station, step, awaited, planned, pending, own, cause, nowMs);
@@ -210,7 +211,10 @@ internal partial struct StationCalls
         {
             outputs.Raise(new CallEnded(
                 outputs.Shard, station.Id, module.Name, outcome.Kind, outcome.Reason, isFinal,
-                trigger.Captured?.NodeTimeMs ?? nowMs) { Trigger = trigger.Id, Span = trigger.Span, InputTimeMs = trigger.Captured?.TimeMs ?? nowMs, IsRefused = hasReturned && !outcome.IsSuccess });
+                trigger.Captured?.NodeTimeMs ?? nowMs)
+            {
+                Trigger = trigger.Id, Span = trigger.Span, InputTimeMs = trigger.Captured?.TimeMs ?? nowMs, IsRefused = hasReturned && !outcome.IsSuccess,
+            });
         }
 
         if (!isFinal)

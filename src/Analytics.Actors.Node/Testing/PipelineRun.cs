@@ -114,7 +114,8 @@ public class PipelineRun
     public IReadOnlyDictionary<string, DateTimeOffset> TimersOf(string module, string station)
     {
         CheckQuery(module);
-        return log.Timers.Where(timer => timer.Key.Module == module && timer.Key.Station == station).ToDictionary(timer => timer.Key.Name, timer => timer.Value);
+        return log.Timers.Where(timer => timer.Key.Module == module && timer.Key.Station == station)
+            .ToDictionary(timer => timer.Key.Name, timer => timer.Value);
     }
 
     private List<T> Select<T>(IEnumerable<(string Module, T Value)> entries, string module)

@@ -16,7 +16,8 @@ internal static class SavedInput
         json.Add("{\"module\":"u8).AddString(module.Name).Add(",\"station\":"u8).AddString(input.Station);
         if (module.Arrays is { } arrays) json.Add(",\"arrays\":"u8).Add(ArrayInput.Describe(input, arrays));
         if (!input.State.IsEmpty) json.Add(",\"state\":"u8).Add(input.State.Span);
-        json.Add(",\"call\":"u8).Add(JsonSerializer.SerializeToUtf8Bytes(new { time = input.Cause.TimeMs, topic = input.Cause.Topic, timer = input.Cause.Timer }));
+        var cause = new { time = input.Cause.TimeMs, topic = input.Cause.Topic, timer = input.Cause.Timer };
+        json.Add(",\"call\":"u8).Add(JsonSerializer.SerializeToUtf8Bytes(cause));
         input.WriteTo(json.Add(",\"input\":"u8));
         File.WriteAllBytes(path, json.Add("}\n"u8).Written);
     }

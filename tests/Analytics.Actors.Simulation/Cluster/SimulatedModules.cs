@@ -51,7 +51,8 @@ internal sealed class SimulatedModules(Cluster cluster)
         // Failed attempts return a state and effects too, which the station must ignore.
         if (World.Chance(faults.CallHangs)) CompleteLate(process, call, World.Between(2_000, 25_000));
         else if (World.Chance(faults.CallLate)) CompleteLate(process, call, World.Between(1, 2_000));
-        else if (World.Chance(faults.CallFails)) Complete(process, call, new CallOutcome(CallOutcomeKind.Error, default, "simulated") { State = result.State, Effects = result.Effects });
+        else if (World.Chance(faults.CallFails))
+            Complete(process, call, new CallOutcome(CallOutcomeKind.Error, default, "simulated") { State = result.State, Effects = result.Effects });
         else if (World.Chance(faults.CallReturnsNothing))
             Complete(process, call, new CallOutcome(CallOutcomeKind.Nothing, default, "") { State = result.State, Effects = result.Effects });
         else Complete(process, call, result);

@@ -29,7 +29,8 @@ internal sealed class EffectsChecker(Cluster cluster)
         }
         foreach (var (key, count) in notes.Where(pair => pair.Value != 0))
             report(new Finding($"{key} has applied {Math.Abs(count)} notes {(count > 0 ? "less" : "more")} than it was sent", key));
-        foreach (var ((station, module, name), dueMs) in timers) report(new Finding($"the timer {name} of {module} for {station} at {dueMs} never fired", station));
+        foreach (var ((station, module, name), dueMs) in timers)
+            report(new Finding($"the timer {name} of {module} for {station} at {dueMs} never fired", station));
     }
 
     private void VerifyTimers(Committed committed, Action<Finding> report)

@@ -267,7 +267,9 @@ public partial class CodingRuleTests
     [GeneratedRegex(@"\b(DateTime(Offset)?\.(Utc)?(Now|Today)|Stopwatch|Environment\.TickCount(64)?|TimeProvider)\b")]
     private static partial Regex Clock();
 
-    [GeneratedRegex(@"\b(Task|ValueTask|IAsyncDisposable|async|await|Thread|ThreadPool|Timer|Parallel|Monitor|Interlocked|Mutex|Semaphore(Slim)?|Lock|lock|volatile)\b(?!\s*:)")]
+    // A call's cause has a property named Timer, which is text.
+    [GeneratedRegex(@"\b(Task|ValueTask|IAsyncDisposable|async|await|Thread|ThreadPool|Parallel|Monitor|Interlocked|Mutex|Semaphore(Slim)?|Lock|lock|volatile"
+        + @"|Threading\.Timer|(?<!\.|string\? )Timer(?! =))\b(?!\s*:)")]
     private static partial Regex Threads();
 
     [GeneratedRegex(@"\b(File\.|Directory\.|Console|Socket|HttpClient|Process\.|Environment\.GetEnvironmentVariable\b)")]

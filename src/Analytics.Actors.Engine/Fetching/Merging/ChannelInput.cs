@@ -9,8 +9,8 @@ using Analytics.Actors.Engine.Shards;
 namespace Analytics.Actors.Engine.Fetching.Merging;
 
 /// <summary>
-/// The events that the devices or a module of one shard have forwarded to this shard. While there are none, the sender's progress takes their place. The receiver
-/// asks for it only while it waits, so live traffic needs no further messages.
+/// The events that the devices or a module of one shard have forwarded to this shard. While there are none, the sender's progress takes their place.
+/// The receiver asks for it only while it waits, so live traffic needs no further messages.
 /// </summary>
 /// <param name="isRetired">See <see cref="MergedChannels"/>.</param>
 internal sealed class ChannelInput(GroupMerge merge, Shard shard, InboundChannel channel, bool isRetired, ReaderRequests requests)

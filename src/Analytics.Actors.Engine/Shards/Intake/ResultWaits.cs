@@ -3,7 +3,8 @@ using Analytics.Actors.Engine.Stations;
 
 namespace Analytics.Actors.Engine.Shards.Intake;
 
-/// <summary>Decides whether a backlog waits for the results that other modules read, and for the calls that may set timers. Between two live records, those calls would have returned.</summary>
+/// <summary>Decides whether a backlog waits for the results that other modules read, and for the calls that may set timers.</summary>
+/// <remarks>Between two live records, those calls would have returned.</remarks>
 internal sealed class ResultWaits(GroupClock clock, StationContext context)
 {
     private readonly WaitBudget budget = new();

@@ -101,5 +101,6 @@ internal sealed class EffectRules(PipelineConfiguration pipeline, int recordByte
         return change.Rejected is [var rejected, ..] ? rejected.Reason.Detail : null;
     }
 
-    private static string Shorten(string text) => string.Concat(text.Take(TimerNameLengthMax).Select(one => char.IsControl(one) || char.IsSurrogate(one) ? '?' : one));
+    private static string Shorten(string text) =>
+        string.Concat(text.Take(TimerNameLengthMax).Select(one => char.IsControl(one) || char.IsSurrogate(one) ? '?' : one));
 }

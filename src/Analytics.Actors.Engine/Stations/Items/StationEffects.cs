@@ -45,7 +45,8 @@ internal static class StationEffects
         var item = UploadWriter.Item(station.Id, result);
         var split = station.Context.Buffers.Split;
         RecordSplitter.Split(output, item, split);
-        var origin = new StationEvent(new SourcePartition(output.Name, 0, 0), new EventOffset(StationEvent.NoOffset, 0, 0), trigger.CauseMs, default, default, default, null);
+        var origin = new StationEvent(
+            new SourcePartition(output.Name, 0, 0), new EventOffset(StationEvent.NoOffset, 0, 0), trigger.CauseMs, default, default, default, null);
         foreach (var rejected in split.Rejected) station.Context.Outputs.Reject(origin.ToDeadLetter(0, RejectedForm.Item, "", rejected.Reason, item, nowMs));
         return split.Events is [var only] ? [new OutgoingItem(output.Name, Encoding.UTF8.GetString(only.Station.Span), item)] : [];
     }

@@ -154,7 +154,8 @@ internal sealed class FailedCallRun(DeadLetterRequest request, ReplayShard shard
             replayed.AddRange(calls.Where(call => !call.IsNeeded).Select(call => call.Complete(new CallOutcome(CallOutcomeKind.Nothing, default, ""))));
             if (calls.FindAll(call => call.IsNeeded) is not [_, ..] needed) continue;
             var module = pipeline.Modules[name];
-            var outcomes = await runner.RunAsync(module, needed.ConvertAll(call => call.ToCall(time.GetUtcNow().ToUnixTimeMilliseconds())), cancellation).ConfigureAwait(false);
+            var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+            var outcomes = await runner.RunAsync(module, needed.ConvertAll(call => call.ToCall(nowMs)), cancellation).ConfigureAwait(false);
             replayed.AddRange(needed.Zip(outcomes, (call, outcome) => call.Complete(Check(module, call, outcome))));
             if (Array.Exists(outcomes, outcome => outcome.Kind == CallOutcomeKind.Result) && modulesWithResults.Add(module.Name)) WarnOfDependents(module);
         }

@@ -45,7 +45,8 @@ internal static class CSharpRequests
         public ModuleInput Restore()
         {
             var quality = Quality with { FilledRanges = [.. FilledRanges.Select(topic => KeyValuePair.Create(topic.Key, RangesOf(topic.Value)))] };
-            return new(Station, TimeMs, Array.ConvertAll(Topics, topic => topic.Restore()), quality) { Span = Span, State = State, Cause = Cause, IsRehearsal = true };
+            return new(Station, TimeMs, Array.ConvertAll(Topics, topic => topic.Restore()), quality)
+                { Span = Span, State = State, Cause = Cause, IsRehearsal = true };
         }
 
         private static int[] PairOf(Range range) => [range.Start.Value, range.End.Value];

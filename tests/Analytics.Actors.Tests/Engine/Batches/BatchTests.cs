@@ -346,9 +346,9 @@ public class BatchTests
     [Fact]
     public void An_output_that_was_sent_twice_opens_one_batch()
     {
-        // An output topic with a custom station field must be consumed from Kafka.
+        // An external output topic with a custom station field must be consumed from Kafka.
         var node = new CoreNode(Build(
-            """ "METERS": { "envelope": "list", "fields": ["value"] }, "MODULE-OUTPUT-FIRST": { "station": "station_id" } """,
+            """ "METERS": { "envelope": "list", "fields": ["value"] }, "MODULE-OUTPUT-FIRST": { "station": "station_id", "external": true } """,
             """ "first": { "topics": ["METERS"] }, "second": { "topics": [], "dependsOn": ["first"] } """));
         node.Produce(Meters, Values(1, "S1", "S2"));
         var upload = node.Logs("MODULE-OUTPUT-FIRST").ShouldHaveSingleItem();

@@ -33,6 +33,7 @@ public class ReadAheadTests
     public void A_paused_shard_still_advances_slowly()
     {
         var node = Backlog(OneModule("\"coalesce\": \"every\""), stations: 20);
+        node.Shard.Calls.Modules.Returned("m", hasContext: false);
         var before = node.Shard.Calls.OfStations.Count();
         node.AdvanceWithEnds(5 * ReadAhead.PauseMaxMs);
         (node.Shard.Calls.OfStations.Count() - before).ShouldBeInRange(3, 5);

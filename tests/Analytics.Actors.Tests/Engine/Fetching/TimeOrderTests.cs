@@ -155,6 +155,7 @@ public sealed class TimeOrderTests
         var node = Stopped(runLength: 5, callsMax: callsMax, bytesMax: bytesMax).Hold("m");
         WriteHours(node);
         node.Restart();
+        node.Shard.Calls.Modules.Returned("m", hasContext: false);
         node.AdvanceWithEnds(20_000);
         node.Produce("OTHER", """{"stationId":"S1"}""");
         node.Uploads("other").ShouldHaveSingleItem();

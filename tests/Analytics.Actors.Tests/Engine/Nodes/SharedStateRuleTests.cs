@@ -28,7 +28,7 @@ public class SharedStateRuleTests
         "FieldNameCache.wanted", "Node.Children", "Node.Names", "Node.name", "Node.slot", "OcppPresets.Defaults", "ReadFields.names",
         "SampleLayout.aggregations", "SampleLayout.columns", "SkippedRecords.all", "ValueSchema.Element", "ValueSchema.Kind", "ValueSchema.fields",
         "TopicGroups.bySource", "TopicGroups.groups", "TopicGroups.ordered", "TopicGroups.ranks", "ExecutionPlans.byModule",
-        "ExecutionPlans.coupledTo", "ExecutionPlans.sharingRecords",
+        "ExecutionPlans.coupledTo", "ExecutionPlans.sharingRecords", "TopicGroups.ItemLinks", "TopicGroups.ofItems",
         "ChargerTable.byId", "ChargerTable.successors", "Exclusions.periods",
     ];
 
