@@ -30,6 +30,8 @@ public class BenchTests
         + "CPU time without records or an outage", "--stations", "50", "--seconds", "6")]
     [InlineData("failed-calls", "memory after 25%; store after 25%; memory after 50%; store after 50%; memory after 75%; store after 75%; "
         + "memory after 100%; store after 100%; budget; kept calls; replay; memory after the replay", "--records", "1000", "--stations", "500")]
+    [InlineData("control", "reading to command, p50; reading to command, p99; CPU time under load; CPU time with pending timers; "
+        + "CPU time with the same keys and no timers", "--stations", "200", "--records", "2000", "--seconds", "1")]
     [InlineData("rehearsal", "dry run", "--stations", "30")]
     [InlineData("scale-out", "unkeyed-1, CPU of all nodes; unkeyed-1, node / busiest thread; unkeyed-1, bytes fetched / in topics; "
         + "unkeyed-2, CPU of all nodes; unkeyed-2, CPU of the busiest node; unkeyed-2, projected speed-up; unkeyed-2, bytes fetched / in topics; "

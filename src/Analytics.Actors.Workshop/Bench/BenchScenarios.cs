@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Workshop.Bench.Allocations;
+using Analytics.Actors.Workshop.Bench.Control;
 using Analytics.Actors.Workshop.Bench.Counts;
 using Analytics.Actors.Workshop.Bench.Deployments;
 using Analytics.Actors.Workshop.Bench.Fleet;
@@ -24,7 +25,7 @@ internal static class BenchScenarios
         new LatencyScenario(), new AnalyzeScenario(), new PythonScenario(), new VectorizedScenario(), new HistoryScenario(), new RestartScenario(),
         new WalScenario(), new IdleScenario(), new ScaleOutScenario(), new ResultAllocationsScenario(), new FleetScenario(),
         new OutageScenario(), new FailedCallsScenario(), new RehearsalScenario(), new QuestionsScenario(), new KafkaStreamsScenario(),
-        new LiveScenario(), .. InProcessScenario.All, new CountsScenario(),
+        new LiveScenario(), new ControlScenario(), .. InProcessScenario.All, new CountsScenario(),
     ];
 
     public static IReadOnlyList<IModule> Modules => [new Uc2Statistics(), new ShuffleConsumer(), new Echo(), new GridReader(), .. MeteredModule.BuiltIns()];

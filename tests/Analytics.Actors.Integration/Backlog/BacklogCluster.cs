@@ -34,7 +34,7 @@ internal sealed class BacklogCluster(Cluster cluster, TopicReader reader) : IAsy
     /// <summary>Creates the topics of a pipeline. Starts no node.</summary>
     public static async Task<BacklogCluster> CreateAsync(KafkaServer kafka, JsonNode pipeline, params string[] settings)
     {
-        var topics = pipeline["topics"]!.AsObject();
+        var topics = pipeline["topics"]!.AsObject().Where(topic => topic.Value!["from"] is null).ToList();
         foreach (var (_, topic) in topics) topic!["start"] = "earliest";
         var cluster = await Cluster.StartOnAsync(
             kafka, pipeline.ToJsonString(), readsFeed: false, [$"kafka.consumer.max.partition.fetch.bytes={2 * BacklogProducer.BatchBytes}", .. settings]);

@@ -124,7 +124,7 @@ public sealed class CallEnvironmentTests
         start.Environment.Keys.ShouldBe(["PGHOST", "OTEL_EXPORTER_OTLP_LOGS_HEADERS"], ignoreOrder: true);
     }
 
-    private static Process StartPython(ModuleFolder folder, string script)
+    internal static Process StartPython(ModuleFolder folder, string script)
     {
         var start = WorkerProcess.StartInfo("python3", ["-B", "-c", script]);
         start.WorkingDirectory = folder.Root;

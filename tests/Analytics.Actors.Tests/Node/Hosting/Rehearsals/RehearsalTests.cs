@@ -45,6 +45,17 @@ public sealed class RehearsalTests
     }
 
     [Fact]
+    public async Task Items_and_timers_are_compared_like_the_fields_of_a_result()
+    {
+        static CallOutcome Sending(string item, params TimerChange[] timers) => CallOutcome.Of(ModuleResult.Nothing) with
+        {
+            Effects = new CallEffects(timers, [new OutgoingItem("LIMITS", "C1", System.Text.Encoding.UTF8.GetBytes(item))], false),
+        };
+        FindingsOf(await RehearseAsync(10, _ => Sending("""{"kw": 11}""", new TimerChange("idle", 1)), _ => Sending("""{"kw": 11000}""")))
+            .Split(", ").ShouldBe(["larger send(LIMITS).kw", "missing timer(idle)"], ignoreOrder: true);
+    }
+
+    [Fact]
     public async Task One_new_failure_rejects_and_stations_that_failed_before_do_not()
     {
         static object Current(int station) => station % 5 == 0 ? Error : "{}";

@@ -1,0 +1,146 @@
+using System.Text;
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Engine.Routing;
+using Analytics.Actors.Tests.Core.Pipeline;
+using Analytics.Actors.Tests.Engine.Fetching;
+
+namespace Analytics.Actors.Tests.Engine.Stations;
+
+/// <summary>Tests timers, items and intervals in backlogs, across restarts and across changes of the pipeline.</summary>
+public sealed class EffectTests
+{
+    private const long Minute = JoinNode.Minute, Past = JoinNode.Past;
+
+    private const string Pipeline = """
+        { "topics": { "METERS": { "fields": ["kw"] }, "NOTES": { "from": ["m"], "fields": ["n"] } },
+          "modules": { "m": { "topics": ["METERS"] }, "notes": { "topics": ["NOTES"] } } }
+        """;
+
+    private const string Sites = """
+        { "topics": { "METERS": { "fields": ["kw"] }, "MODULE-OUTPUT-M": { "station": "site", "fields": ["kw"] } },
+          "modules": { "m": { "topics": ["METERS"] }, "site": { "topics": ["MODULE-OUTPUT-M"] } } }
+        """;
+
+    [Fact]
+    public void In_a_backlog_a_timeout_fires_only_in_the_gaps_between_records()
+    {
+        var node = JoinNode.Stopped(Pipeline, new CoreNodeOptions { RunLengthMax = 10 }).Module("m", Watchdog);
+        foreach (var minute in (int[])[0, 4, 8, 20, 24]) Write(node, "S1", minute, Past + (minute * Minute));
+        node.Restart();
+        node.AdvanceWithEnds(60_000);
+        node.Calls.Where(call => call.Module == "m").Select(call => (call.Call.Input.Cause.Timer, (call.Call.Input.Cause.TimeMs - Past) / Minute))
+            .ShouldBe([(null, 0), (null, 4), (null, 8), ("silent", 13), (null, 20), (null, 24), ("silent", 29)]);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void A_timer_fires_once_after_passivation_a_crash_and_resharding(int shards)
+    {
+        var node = new CoreNode(Pipeline, new CoreNodeOptions { Adjust = settings => settings with { PassivateAfterMs = 1_000 } }).Module("m", Watchdog);
+        node.Produce("METERS", """{"stationId":"S1","kw":1}""");
+        node.Advance(2 * Minute);
+        node.Shard.Stations.ShouldNotContainKey("S1");
+        if (shards > 1) node.Reshard(shards);
+        node.Restart();
+        node.Advance(3 * Minute - 1);
+        node.Calls.Count.ShouldBe(1);
+        node.Advance(60 * Minute);
+        node.Calls.Select(call => $"{call.Module} {call.Station}").ShouldBe(["m S1", "m S1", "notes X"]);
+    }
+
+    [Fact]
+    public void The_items_of_a_backlog_arrive_in_the_order_of_their_causes_although_the_calls_end_in_another()
+    {
+        var node = JoinNode.Stopped(Pipeline, new CoreNodeOptions { RunLengthMax = 10, Shards = 3 }).Hold("m");
+        for (var number = 0; number < 9; number++) Write(node, $"S{number}", number, Past + (number * Minute));
+        node.Restart();
+        node.AdvanceWithEnds(1_000);
+        for (var number = 8; number >= 0; number--)
+        {
+            node.Complete("m", $"S{number}", CoreNode.Nothing with { Effects = new CallEffects([], [Note(number)], false) });
+            node.AdvanceWithEnds(300);
+            if (number == 4) node.Restart();
+            node.AdvanceWithEnds(300);
+        }
+        node.AdvanceWithEnds(10_000);
+        node.Calls.Where(call => call.Module == "notes").Select(call => (int)call.Input["n"]!).ShouldBe(Enumerable.Range(0, 9));
+    }
+
+    [Fact]
+    public void An_interval_calls_only_keys_with_its_data_and_only_without_a_backlog()
+    {
+        var node = JoinNode.Stopped("""
+            { "topics": { "METERS": { "fields": ["kw"] }, "OTHER": {} },
+              "modules": { "m": { "topics": ["METERS"] }, "tick": { "topics": ["METERS"], "trigger": { "interval": "1s" } },
+                  "other": { "topics": ["OTHER"] } } }
+            """, new CoreNodeOptions { Adjust = settings => settings with { CallsMax = 3 } }).Hold("m");
+        for (var number = 0; number < 20; number++) Write(node, "S1", number, Past + (number * Minute));
+        node.Write("OTHER", """{"stationId":"S2"}""");
+        node.Restart();
+        node.AdvanceWithEnds(10_000);
+        node.Calls.ShouldNotContain(call => call.Module == "tick");
+
+        while (node.WaitingCalls.Count > 0) node.Complete("m", "S1", CoreNode.Nothing);
+        node.AdvanceWithEnds(10_000);
+        node.Calls.Where(call => call.Module == "tick").Select(call => $"{call.Station} {call.Input["kw"]}").Distinct().ShouldBe(["S1 19"]);
+    }
+
+    [Fact]
+    public void A_rekeyed_result_reaches_its_key_without_Kafka_and_one_without_a_key_is_a_dead_letter()
+    {
+        var node = new CoreNode(Sites).Module("m", call => CoreNode.Result(call.Station == "S1" ? """{"site":"X","kw":3}""" : """{"kw":4}"""));
+        node.Produce("METERS", """{"stationId":"S1","kw":1}""");
+        node.Produce("METERS", """{"stationId":"S2","kw":1}""");
+        node.Settings.Pipeline.SourceTopics.Select(topic => topic.Name).ShouldBe(["METERS"]);
+        node.Calls.Where(call => call.Module == "site").Select(call => $"{call.Station} {call.Input["kw"]}").ShouldBe(["X 3"]);
+        (node.Uploads("m").Count, node.DeadLetters.Count).ShouldBe((2, 1));
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData(""" "external": false, """)]
+    public void An_upgrade_keeps_a_rekeyed_output_in_Kafka_and_the_switch_needs_consent(string keys)
+    {
+        var text = Sites.Replace("\"station\"", $"{keys} \"station\"", StringComparison.Ordinal);
+        var kept = PipelineFiles.ValidAsWritten(StoredPipelines.KeepInKafka(text, ["MODULE-OUTPUT-M"]));
+        kept.SourceTopics.Select(topic => topic.Name).ShouldBe(["METERS", "MODULE-OUTPUT-M"]);
+        ConfigurationPlan.Of(kept, PipelineFiles.ValidAsWritten(text)).Changes.ShouldContain(change => change.IsDestructive);
+    }
+
+    [Fact]
+    public void Effects_fail_while_a_node_of_the_previous_release_may_read_the_store()
+    {
+        var node = new CoreNode(PipelineFiles.Valid(Pipeline).BeforeUpgrade()).Module("m", Watchdog);
+        node.Produce("METERS", """{"stationId":"S1","kw":1}""");
+        node.Advance(10 * Minute);
+        node.Events.OfType<Analytics.Actors.Engine.Outputs.CallEnded>().First().Reason.ShouldContain("Finish the upgrade");
+        node.Calls.ShouldNotContain(call => call.Call.Input.Cause.Timer != null);
+    }
+
+    [Theory]
+    [InlineData(""" "from": ["m"] """, """ "METERS", "BACK" """, "items must not form a cycle: module \"m\" sends to \"BACK\"")]
+    [InlineData(""" "from": ["m"], "triggers": false """, """ "METERS", "BACK" """, "")]
+    [InlineData(""" "from": ["n"] """, """ "METERS" """, "unknown module \"n\"")]
+    [InlineData(""" "from": ["m"], "envelope": "list" """, """ "METERS" """, "applies only to records from Kafka")]
+    public void The_check_names_a_cycle_and_other_mistakes(string declaration, string topics, string error)
+    {
+        var check = PipelineFiles.Check($$"""{ "topics": { "METERS": {}, "BACK": { {{declaration}} } }, "modules": { "m": { "topics": [{{topics}}] } } }""");
+        check.Error.ShouldContain(error);
+        (check.ExitCode == 0).ShouldBe(error.Length == 0);
+    }
+
+    private static void Write(CoreNode node, string station, int kw, long timestampMs) =>
+        node.Write("METERS", $$"""{"stationId":"{{station}}","kw":{{kw}}}""", timestampMs: timestampMs);
+
+    private static OutgoingItem Note(int number) => new("NOTES", "X", Encoding.UTF8.GetBytes($$"""{"n":{{number}}}"""));
+
+    // Sends a note after five minutes without a record.
+    private static CallOutcome? Watchdog(SeenCall call) => CoreNode.Nothing with
+    {
+        Effects = call.Call.Input.Cause is { Timer: null, TimeMs: var timeMs }
+            ? new CallEffects([new TimerChange("silent", timeMs + (5 * Minute))], [], false)
+            : new CallEffects([], [Note(0)], false),
+    };
+}
