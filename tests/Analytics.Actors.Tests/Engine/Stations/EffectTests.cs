@@ -18,7 +18,7 @@ public sealed class EffectTests
         """;
 
     private const string Sites = """
-        { "topics": { "METERS": { "fields": ["kw"] }, "MODULE-OUTPUT-M": { "station": "site", "fields": ["kw"] } },
+        { "topics": { "METERS": { "fields": ["kw"] }, "MODULE-OUTPUT-M": { "station": "site" } },
           "modules": { "m": { "topics": ["METERS"] }, "site": { "topics": ["MODULE-OUTPUT-M"] } } }
         """;
 

@@ -19,7 +19,7 @@ public sealed class EffectViewTests
             """);
         await using var folder = new ModuleFolder();
         using var broker = LiveNode.StartBroker(pipeline);
-        await using var node = new LiveNode(broker, folder.Root, pipeline, PlainModule.From("m", new Waiter()), TestModule.Summary("notes"));
+        await using var node = new LiveNode(broker, folder.Root, pipeline, PlainModule.From("m", new Waiter()), PlainModule.From("notes", new Reader()));
         await node.StartAsync();
         await using var platform = new Platform(broker, pipeline);
         await platform.SendAsync("METERS", """{"stationId":"S1","kw":1}""");
@@ -36,6 +36,11 @@ public sealed class EffectViewTests
     }
 
     public sealed record Reading(double Kw);
+
+    public sealed class Reader
+    {
+        public Reading Call(Reading input) => input;
+    }
 
     public sealed class Waiter
     {
