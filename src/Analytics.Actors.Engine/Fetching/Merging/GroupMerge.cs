@@ -90,8 +90,8 @@ internal sealed class GroupMerge
 
     public bool HasRecords => inputs.HasRecords;
 
-    /// <summary>The key of the next head, if another shard has sent it.</summary>
-    public OrderKey? NextItem => (inputs.Oldest as ChannelInput)?.Key;
+    /// <summary>The key of the oldest waiting entry that a shard has sent, or null.</summary>
+    public OrderKey? NextItem => inputs.All.Where(input => input is ChannelInput { HasHead: true, HeadSource: not null }).Min(input => (OrderKey?)input.Key);
 
     public bool HasBacklog => inputs.Oldest?.HasBacklog == true;
 
