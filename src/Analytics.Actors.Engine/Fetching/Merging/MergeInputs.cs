@@ -79,7 +79,7 @@ internal sealed class MergeInputs(long startMs)
     }
 
     /// <summary>True if an overdue head passes older records that are known to exist.</summary>
-    public bool Overtakes(MergeInput head) => head != Oldest || (NeededMs(head) == StartMs && AnyHolds(head.Key, StartMs));
+    public bool Overtakes(MergeInput head) => HasOlderHead(head) || (NeededMs(head) == StartMs && AnyHolds(head.Key, StartMs));
 
     /// <summary>Returns an input whose head is overdue but would not be the next one, or null.</summary>
     public MergeInput? FindOverdue(long nowMs)
@@ -88,7 +88,7 @@ internal sealed class MergeInputs(long startMs)
         {
             var head = heads[index];
             if (!IsOverdue(head, nowMs)) continue;
-            if (head != Oldest || AnyHolds(head.Key, NeededMs(head))) return head;
+            if (HasOlderHead(head) || AnyHolds(head.Key, NeededMs(head))) return head;
         }
 
         return null;
@@ -113,6 +113,9 @@ internal sealed class MergeInputs(long startMs)
         else if (input.IsUnfetched(StartMs)) behind.Add(input);
         else idleCompleteMs = null;
     }
+
+    // A sender can report the key of an entry as its position on another link.
+    private bool HasOlderHead(MergeInput head) => Oldest!.Key.Precedes(head.Key);
 
     private long IdleCompleteMs()
     {
