@@ -23,6 +23,8 @@ internal static class DeadLetterReplay
         if (deadLetter.Reason.Code == "too-large")
             return "The dead letter covers all items of a station but contains only the first. "
                 + "Resend the items from the producer in several records, or increase maxRecordBytes.";
+        if (deadLetter.IsTruncated && pipeline.IsItemTopic(deadLetter.Source.Topic))
+            return $"The dead letter contains only a part of an item of {deadLetter.Source.Topic}. The module must send the item again.";
         if (deadLetter.IsTruncated)
             return string.Create(CultureInfo.InvariantCulture,
                 $"The dead letter contains only {deadLetter.Bytes.Length} of the record's {deadLetter.Length} bytes. Resend the record from the producer "
@@ -31,7 +33,7 @@ internal static class DeadLetterReplay
             return $"Topic {deadLetter.Source.Topic} is not declared in the pipeline. Declare the topic first.";
         if (deadLetter.Form == RejectedForm.Item && topic is { Mode: UpdateMode.Replace, Shape: not ShapeKind.Grid, View: null })
             return $"Each record of {topic.Name} replaces the station's window, so this single item would replace the whole window. "
-                + "Resend the record from the producer.";
+                + (pipeline.IsItemTopic(topic.Name) ? "The module must send the items again." : "Resend the record from the producer.");
         return null;
     }
 

@@ -270,7 +270,10 @@ internal sealed class EventDispatcher(
     {
         var form = record.Global ? RejectedForm.Record : RejectedForm.Item;
         for (var item = 0; item < arrived.Items.Length; item++)
-            outputs.Reject(DeadLetterOf(routedEvent, arrived, item, form, reason, arrived.Items.Span[item], nowMs));
+        {
+            var bytes = arrived.Items.Span[item];
+            if (!DeviceCode.IsRemoval(bytes.Span)) outputs.Reject(DeadLetterOf(routedEvent, arrived, item, form, reason, bytes, nowMs));
+        }
         if (!record.Global) CallOutcomes.ReportNoResult(outcomes, IdOf(routedEvent), arrived, reason.ToString(), nowMs);
     }
 

@@ -338,8 +338,10 @@ internal sealed class Shard
     }
 
     /// <inheritdoc cref="IdleClocks.AwaitsProducers"/>
-    public bool AwaitsProducers(GroupClock clock, long nowMs) =>
-        Calls.Modules.WithTimers.Count > 0 && !Progress.IsAligning && idleClocks.AwaitsProducers(clock, Calls.Modules.WithTimers, nowMs);
+    /// <param name="untilMs">The time to which the clock would move. It need not wait if it passes no timer.</param>
+    public bool AwaitsProducers(GroupClock clock, long untilMs, long nowMs) =>
+        Calls.Modules.WithTimers.Count > 0 && !Progress.IsAligning && stations.MayHaveTimer(clock, untilMs)
+        && idleClocks.AwaitsProducers(clock, Calls.Modules.WithTimers, nowMs);
 
     /// <summary>Renews the shard's budget, and resumes the buffered records.</summary>
     public void StartTurn(long nowMs)

@@ -348,6 +348,11 @@ internal sealed class ShardStations : IShardTimers
         EnforceLimit();
     }
 
+    /// <summary>False if it is certain that no timer on a clock is due by a time. A pending call may yet set one.</summary>
+    public bool MayHaveTimer(GroupClock clock, long untilMs) =>
+        !IsScanned || calls.PendingCount > 0 || stationContext.TimersOf(clock).FirstDue(untilMs) is not null
+            || stationContext.WaitingTimers.FirstOfModules(clock) is not null;
+
     /// <summary>Passivates stations if too many are in memory.</summary>
     public void EnforceLimit()
     {

@@ -77,7 +77,7 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
     public bool CanPassivate => !IsDirty && !HasPendingWork && !WindowTimers.HasExactTimer(this);
 
     /// <summary>True if the actor may be deleted: it has no data, no private state, no pending or stuck calls, and is not paused.</summary>
-    public bool IsEmpty => !IsActive && !HasModuleState && Device is not { IsEmpty: false };
+    public bool IsEmpty => !IsActive && !HasModuleState && !IsListedForGood && Device is not { IsEmpty: false };
 
     /// <summary>
     /// True if the pipeline has devices and this id has no state as a station. It is then not counted, and no module is called for it.
@@ -103,6 +103,10 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
     private bool HasPendingWork => !Calls.IsIdle || Slots.HasWaiting || Items is { Unsent.Count: > 0 };
 
     private bool HasModuleState => States is { IsEmpty: false };
+
+    // Only this station can remove itself from a list without a ttl.
+    private bool IsListedForGood =>
+        Items is not null && Items.Listed.Exists(listed => context.Pipeline.Topics.GetValueOrDefault(listed.Topic) is { From.Count: > 0, TtlMs: null });
 
     private bool IsActive => !Windows.IsEmpty || IsPaused || HasPendingWork || HasModuleTimers;
 
@@ -355,7 +359,7 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
         Timers.Clear();
         States?.Clear(nowMs);
         ModuleTimers.Cancel(this, null);
-        Items?.Listed.Clear();
+        context.Items.Unlist(this, nowMs);
         foreach (var queue in Calls.Queues.All) queue.ForgetOutcomes();
         context.Outputs.Recent.Forget(Id);
         DataRemoved(nowMs);

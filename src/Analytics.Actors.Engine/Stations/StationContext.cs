@@ -63,6 +63,8 @@ internal sealed class StationContext
     public DerivedItems Derived { get; }
     public ItemSender Items { get; }
 
+    public IntervalPauses IntervalPauses { get; } = new();
+
     public EffectRules EffectRules => field ??= new EffectRules(Pipeline, Outputs.Settings.RecordBytesMax, Outputs.Settings.TimestampAheadMaxMs);
 
     public StationBuffers Buffers { get; } = new();

@@ -22,12 +22,13 @@ internal static class OfflineModules
     }
 
     /// <summary>Returns these modules, and the enabled modules whose results or items reach them directly or indirectly.</summary>
-    public static HashSet<string> WithDependencies(PipelineConfiguration pipeline, IEnumerable<string> modules)
+    /// <param name="isFollowed">Selects the topics whose writers count. The default is all.</param>
+    public static HashSet<string> WithDependencies(PipelineConfiguration pipeline, IEnumerable<string> modules, Func<string, bool>? isFollowed = null)
     {
         var needed = modules.ToHashSet(StringComparer.Ordinal);
         for (var open = new Stack<string>(needed); open.TryPop(out var name);)
         {
-            foreach (var source in pipeline.Modules[name].Topics.SelectMany(topic => pipeline.Topics[topic].Writers))
+            foreach (var source in pipeline.Modules[name].Topics.Where(isFollowed ?? (_ => true)).SelectMany(topic => pipeline.Topics[topic].Writers))
                 if (pipeline.Modules[source].Enabled && needed.Add(source)) open.Push(source);
         }
         return needed;

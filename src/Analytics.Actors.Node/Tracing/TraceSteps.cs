@@ -20,11 +20,20 @@ internal sealed class TraceSteps(PipelineConfiguration pipeline, IOfflineObserve
         if (line.Outcome is not null) throw new TraceInputException("A step cannot be an answer.");
         if (line.IsRecord) line = Complete(line);
         var timeMs = line.VirtualTimeMs == RecordTimestamp.None ? NowMs : line.VirtualTimeMs;
-        runner ??= new OfflineRunner(pipeline, observer, timeMs, skipsIdleWork: true);
+        runner ??= new OfflineRunner(WithoutRetryDelays(), observer, timeMs, skipsIdleWork: true);
         runner.AdvanceTo(timeMs);
         line.ApplyTo(runner);
-        // A call can set a timer for the present.
+        // Retries are due at once, and a call can set a timer for the present.
         runner.Advance(0);
+    }
+
+    // A step would otherwise end before a failing call has failed for good, and the test would not notice it.
+    private PipelineConfiguration WithoutRetryDelays()
+    {
+        var modules = new OrderedDictionary<string, ModuleConfiguration>(StringComparer.Ordinal);
+        foreach (var (name, module) in pipeline.Modules)
+            modules.Add(name, module with { RetryDelayMs = 0, Handler = module.Handler is { } handler ? handler with { RetryDelayMs = 0 } : null });
+        return pipeline with { Modules = modules };
     }
 
     private RecordedLine Complete(RecordedLine line)

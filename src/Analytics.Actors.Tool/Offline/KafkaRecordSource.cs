@@ -30,15 +30,11 @@ internal sealed class KafkaRecordSource(KafkaTarget target, long nowMs, TextWrit
         PastRecords.RequireModules(target.Pipeline, modules);
         // Nodes read some outputs back from Kafka, and name batches after those records. The recorded outputs reproduce these inputs and
         // ids.
+        var pipeline = target.Pipeline;
+        var repeated = OfflineModules.WithDependencies(pipeline, modules, topic => pipeline.IsLocalOutput(topic) || pipeline.IsItemTopic(topic));
         var all = new OrderedDictionary<string, ModuleConfiguration>(StringComparer.Ordinal);
-        var senders = target.Pipeline.Topics.Keys.SelectMany(target.Pipeline.SendersOf).Select(module => module.Name).ToHashSet(StringComparer.Ordinal);
-        foreach (var (name, module) in target.Pipeline.Modules)
-        {
-            var isLocal = target.Pipeline.Topics.ContainsKey(module.OutputTopic) && target.Pipeline.IsLocalOutput(module.OutputTopic);
-            all.Add(name, module with { Enabled = isLocal || senders.Contains(name) });
-        }
-
-        return OfflineModules.Only(target.Pipeline with { Modules = all }, modules);
+        foreach (var (name, module) in pipeline.Modules) all.Add(name, module with { Enabled = repeated.Contains(name) });
+        return OfflineModules.Only(pipeline with { Modules = all }, modules);
     }
 
     /// <param name="pipeline">The result of <see cref="Select"/>.</param>

@@ -34,11 +34,14 @@ internal sealed record KafkaTarget(KafkaClientOptions Kafka, PipelineConfigurati
     /// <param name="remedy">A sentence that explains how to create the topic.</param>
     public BadArgumentsException NoTopic(string topic, IEnumerable<string> all, string remedy = "") =>
         SourceOf(topic) is { } source ? new($"{topic} is a declaration of the pipeline and not a Kafka topic. Use its source, {source}.")
+        : HasSenders(topic) ? new($"{topic} is not a Kafka topic. It receives the items of {string.Join(", ", Pipeline.Topics[topic].From)}.")
         : new($"Topic {topic} does not exist at {Kafka.BootstrapServers}, or this user is not authorized to see it.{remedy}"
             + NameHint.DidYouMean(topic, Pipeline.FindKafkaTopic(topic) is not null ? all : all.Concat(TopicNames(Pipeline))));
 
     /// <summary>Returns the source of the declaration with this name, or null if no declaration of this name reads another topic.</summary>
     public string? SourceOf(string name) => Pipeline.Topics.GetValueOrDefault(name)?.Source is { } source && source != name ? source : null;
+
+    public bool HasSenders(string name) => Pipeline.Topics.GetValueOrDefault(name) is { From.Count: > 0 };
 
     /// <summary>Returns the names of the Kafka topics of a pipeline.</summary>
     public static IEnumerable<string> TopicNames(PipelineConfiguration pipeline) => pipeline.KafkaTopics.Select(topic => topic.Name);

@@ -41,7 +41,7 @@ internal sealed class BacklogChecker
     {
         var expected = new OfflineCalls(this, cluster.Settings.Pipeline, records, untilMs).Calls;
         var different = calls.Except(expected).Concat(expected.Except(calls)).Where(call => call.TimeMs <= untilMs);
-        foreach (var call in different.OrderBy(call => call.TimeMs))
+        foreach (var call in different.OrderBy(call => call.TimeMs).ThenBy(call => cluster.Settings.Pipeline.Modules.Keys.ToList().IndexOf(call.Module)))
         {
             var who = calls.Contains(call) ? "the cluster" : "the offline run";
             cluster.Checkers.Report(new Finding($"only {who} called {call.Module} for {call.Station} at {call.TimeMs} with {call.Input}", call.Station));

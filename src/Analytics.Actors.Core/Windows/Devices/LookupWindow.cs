@@ -125,6 +125,7 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
             if (host.FindTopic(route.Topic) is not { View.HasTimers: true } topic) continue;
             StateRoutes.Follow([route], "", new ItemOrigin(new SourcePartition(topic.SourceName, 0, 0), -1, 0, nowMs), host);
         }
+        ListRoutes.Leave(state.Routes, null, new ItemOrigin(new SourcePartition(Topic.SourceName, 0, 0), -1, 0, nowMs), host);
     }
 
     public override void Restore(WindowState saved)

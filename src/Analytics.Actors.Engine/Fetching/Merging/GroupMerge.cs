@@ -267,7 +267,8 @@ internal sealed class GroupMerge
     }
 
     // The timers of modules could not fire on the way to this time, and would lose their place among the records.
-    private bool AwaitsProducers(long untilMs, long nowMs) => clock.IsLagging && !RecordAge.IsHistory(untilMs, nowMs) && shard.AwaitsProducers(clock, nowMs);
+    private bool AwaitsProducers(long untilMs, long nowMs) =>
+        clock.IsLagging && !RecordAge.IsHistory(untilMs, nowMs) && shard.AwaitsProducers(clock, untilMs, nowMs);
 
     private bool IsAwaited(MergeInput input) => Wait == WaitReason.Input && MergeInputs.Holds(input, awaiting.Key, awaiting.LoggedMs);
 

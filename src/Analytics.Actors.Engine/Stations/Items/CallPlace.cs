@@ -12,8 +12,8 @@ internal sealed record CallPlace(long ClockMs, long Sequence, OrderKey Key) : IC
     /// <summary>The node's time at which the shard has created or loaded the place.</summary>
     public long SinceMs { get; init; }
 
-    /// <summary>True if the cause was already old by then.</summary>
-    public bool IsOfBacklog => !RecordAge.IsLive(Key.TimeMs, SinceMs);
+    /// <summary>True if the group's clock was behind by then. A late record of live traffic does not count.</summary>
+    public bool IsOfBacklog => !RecordAge.IsLive(ClockMs, SinceMs);
 
     public static CallPlace Of(CallPlaceState saved, long nowMs) => new(saved.ClockMs, saved.Sequence, saved.Key.Key) { SinceMs = nowMs };
 

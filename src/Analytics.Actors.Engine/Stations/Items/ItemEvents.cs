@@ -28,6 +28,14 @@ internal static class ItemEvents
         }
     }
 
+    /// <summary>Returns the events that remove a station from all its lists of one declaration.</summary>
+    public static RecordEvents RemovalsOf(ListedDeviceState listed)
+    {
+        var removal = ByteString.CopyFrom(DeviceCode.RemovalOf(listed.Code.Span));
+        var events = listed.Keys.Select((key, index) => new RecordEvent { Station = key, Index = index, Items = { removal } });
+        return new RecordEvents { Topic = listed.Topic, Events = { events } };
+    }
+
     // A station that sends itself as a device has moved if the keys differ from those of its previous call. Returns the removals for the former keys.
     private static List<(string Key, byte[] Removal)> Relist(
         Station station, ModuleConfiguration module, TopicConfiguration topic, IReadOnlyList<OutgoingItem> items)
@@ -38,7 +46,8 @@ internal static class ItemEvents
         if (all.Find(known => known.Module == module.Name && known.Topic == topic.Name) is not { } listed)
             all.Add(listed = new ListedDeviceState { Module = module.Name, Topic = topic.Name });
         var keys = own.Select(item => item.Key).Distinct().ToList();
-        var removal = DeviceCode.RemovalOf(DeviceCode.Of(topic, own[0].Json.Span));
+        listed.Code = ByteString.CopyFrom(DeviceCode.Of(topic, own[0].Json.Span));
+        var removal = DeviceCode.RemovalOf(listed.Code.Span);
         List<(string, byte[])> removals = [.. listed.Keys.Except(keys).Select(key => (key, removal))];
         listed.Keys.Clear();
         listed.Keys.AddRange(keys);

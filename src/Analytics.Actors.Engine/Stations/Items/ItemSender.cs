@@ -63,7 +63,7 @@ internal sealed class ItemSender
     public bool IsFull(GroupLink link)
     {
         if (outputs.Outbox.PendingBytesOf(MessageChannel.SourceOfGroup(link.Name)) > BytesMax) return true;
-        return link is ItemLink { Module: var module } && byModule[module] is { AwaitsCall: true } group && group.UnsentBytes > BytesMax;
+        return link is ItemLink { Module: var module } && byModule[module].IsFull;
     }
 
     /// <summary>True if any link of a module is full.</summary>
@@ -115,6 +115,21 @@ internal sealed class ItemSender
             outputs.Raise(new ItemsSent(outputs.Shard, station.Id, module.Name, ofTopic.Key, trigger.CauseMs, [.. ofTopic]));
         }
         station.CoreIsDirty = true;
+    }
+
+    /// <summary>Removes an erased station from the lists of devices that it has sent itself to.</summary>
+    public void Unlist(Station station, long nowMs)
+    {
+        foreach (var listed in station.Items?.Listed ?? [])
+        {
+            if (!links.ContainsKey((listed.Module, listed.Topic))) continue;
+            var events = ItemEvents.RemovalsOf(listed);
+            events.TimestampMs = byModule[listed.Module].Clock.At(nowMs);
+            // The sequence puts the removals after the station's unsent items.
+            var place = PlaceOf(station, listed.Module, 0, "", null, nowMs)! with { Sequence = context.Calls.NextTriggerId };
+            Hold(new UnsentItems(station, listed.Module, place, events));
+        }
+        station.Items?.Listed.Clear();
     }
 
     /// <summary>Takes items that are new or were loaded. The pipeline may no longer have their link.</summary>
@@ -182,7 +197,7 @@ internal sealed class ItemSender
 
     private SendingGroup GroupFor(GroupClock clock)
     {
-        if (GroupOf(clock) is not { } group) groups.Add(group = new SendingGroup(clock, context));
+        if (GroupOf(clock) is not { } group) groups.Add(group = new SendingGroup(clock, context, BytesMax));
         return group;
     }
 

@@ -4,7 +4,8 @@ namespace Analytics.Actors.Engine.Stations.Items;
 
 /// <summary>Orders the items of the modules on one clock of a shard. Items wait for the earlier calls and timers, which may send items too.</summary>
 /// <remarks>Live items do not wait for live calls, as live records do not wait for other shards.</remarks>
-internal sealed class SendingGroup(GroupClock clock, StationContext context)
+/// <param name="bytesMax">The size of the unsent items at which their causes must wait.</param>
+internal sealed class SendingGroup(GroupClock clock, StationContext context, long bytesMax)
 {
     private readonly SortedSet<(CallPlace Place, Trigger Trigger, Station Station)> pending =
         new(Comparer<(CallPlace Place, Trigger Trigger, Station Station)>.Create(
@@ -16,6 +17,9 @@ internal sealed class SendingGroup(GroupClock clock, StationContext context)
     public GroupClock Clock => clock;
 
     public long UnsentBytes { get; private set; }
+
+    /// <summary>True if the causes of further items must wait until a call has ended.</summary>
+    public bool IsFull => AwaitsCall && UnsentBytes > bytesMax;
 
     /// <summary>True if a call is awaited. Such a call ends without further records.</summary>
     public bool AwaitsCall { get; private set; }
@@ -53,12 +57,13 @@ internal sealed class SendingGroup(GroupClock clock, StationContext context)
 
     private static CallPlace? Earlier(CallPlace? one, CallPlace? other) => one is null || other?.Precedes(one) == true ? other : one;
 
-    // A result can set a timer that the clock has already passed, and a timer can wait for its sources.
-    private long? FirstPassedTimerMs() => DueTimes.Earlier(context.TimersOf(clock).FirstDue(clock.LimitMs)?.DueMs, context.WaitingTimers.FirstOfModules(clock));
+    // A result can set a timer that the clock has already passed, and a timer can wait for its sources. Backpressure would keep those from being read.
+    private long? FirstPassedTimerMs() => DueTimes.Earlier(
+        context.TimersOf(clock).FirstDue(clock.LimitMs)?.DueMs, UnsentBytes > bytesMax && !AwaitsCall ? null : context.WaitingTimers.FirstOfModules(clock));
 
     private bool MayLeave(CallPlace place, CallPlace? awaited, in ShardStanding shard, long nowMs)
     {
-        var isLive = !clock.IsLagging && RecordAge.IsLive(Math.Min(place.Key.TimeMs, awaited?.Key.TimeMs ?? nowMs), nowMs);
+        var isLive = !clock.IsLagging && RecordAge.IsLive(place.Key.TimeMs, nowMs) && awaited?.IsOfBacklog != true;
         // An offline run has only live time, and is the reference for a backlog.
         if (isLive && context.Outputs.Settings.ReportsLogEnds) return true;
         return shard.IsScanned && (awaited is null || place.Precedes(awaited));
@@ -79,7 +84,7 @@ internal sealed class SendingGroup(GroupClock clock, StationContext context)
     private bool IsAwaited(Station station, Trigger trigger, in ShardStanding shard, long nowMs)
     {
         var queue = station.Calls.Of(trigger.Module);
-        if (context.Calls.Modules.Delayed.Contains(trigger.Module)) return !shard.IsAligning;
+        if (context.Calls.Modules.Delayed.Contains(trigger.Module)) return trigger.Place!.IsOfBacklog && !shard.IsAligning;
         if (queue.IsStuck) return trigger.Place!.IsOfBacklog && queue.WaitUntilMs != ModuleQueue.GivenUp;
         // The queue may begin with a call that waits for the clock, which in turn can wait for these items to leave.
         if (!queue.IsBusy) return false;

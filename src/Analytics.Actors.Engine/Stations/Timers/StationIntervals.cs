@@ -62,9 +62,10 @@ internal struct StationIntervals
             // The result would pass for the present one.
             if (!context.IdleClocks.IsUpToDate(configuration, nowMs) || context.Items.IsFull(configuration))
             {
-                postponedUntilMs = nowMs + WindowTimers.RecheckMs;
+                postponedUntilMs = nowMs + context.IntervalPauses.NextMs(module, length, nowMs);
                 continue;
             }
+            context.IntervalPauses.End(module);
             station.CoreIsDirty = true;
             var clock = context.ClockOf(configuration);
             if (!HasData(station, configuration, clock.Use(nowMs)))

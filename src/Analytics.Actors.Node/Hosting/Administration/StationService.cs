@@ -2,6 +2,7 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Shards;
+using Analytics.Actors.Engine.Stations;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Storage;
@@ -44,7 +45,7 @@ internal sealed class StationService(NodeOptions options, ShardRouter shards, Ch
         }
     }
 
-    /// <summary>Deletes the private state of a module in the shards of this node.</summary>
+    /// <summary>Deletes the private state and the timers of a module in the shards of this node.</summary>
     /// <param name="station">Null for all stations.</param>
     /// <returns>The number of stations, the shards that are done, and the reason for the first failure.</returns>
     public async Task<(int Stations, List<int> Shards, string? Problem)> ResetStateAsync(string module, string? station, string by)
@@ -52,12 +53,13 @@ internal sealed class StationService(NodeOptions options, ShardRouter shards, Ch
         var (count, done) = (0, new List<int>());
         // The store is read after the memory, so a station that is passivated in between is not missed.
         var residents = await shards.SelectAsync(shard => (shard.Id, station is not null ? [station]
-            : shard.Stations.Values.Where(one => one.States?.Of(module).IsEmpty == false).Select(one => one.Id).ToList())).ConfigureAwait(false);
+            : shard.Stations.Values.Where(HasStateOrTimer).Select(one => one.Id).ToList())).ConfigureAwait(false);
         string[] suffixes = station is null ? [StationRows.WindowKey("", ModuleStateRows.RowName(module))] : [];
         foreach (var (shard, ids) in residents.Where(own => station is null || own.Id == options.ShardOf(station)))
         {
             var keys = await store.ReadKeysAsync(shard, EntityKind.Window, suffixes, CancellationToken.None).ConfigureAwait(false);
-            foreach (var chunk in ids.Union(keys.Select(StationRows.StationOf)).Chunk(ResetChunk))
+            var withTimers = station is null ? await StoredWithTimersAsync(shard, module).ConfigureAwait(false) : [];
+            foreach (var chunk in ids.Union(keys.Select(StationRows.StationOf)).Union(withTimers).Chunk(ResetChunk))
             {
                 var receipts = await Task.WhenAll(chunk.Select(id => ExecuteAsync(id, StationCommand.ResetState, by, module))).ConfigureAwait(false);
                 count += receipts.Count(receipt => receipt.Outcome == StationCommandOutcome.Done);
@@ -68,6 +70,20 @@ internal sealed class StationService(NodeOptions options, ShardRouter shards, Ch
         }
 
         return (count, done, null);
+
+        bool HasStateOrTimer(Station one) => one.States?.Of(module).IsEmpty == false || one.ModuleTimers?.NamesOf(module).Any() == true;
+    }
+
+    private async Task<List<string>> StoredWithTimersAsync(ShardId shard, string module)
+    {
+        List<string> found = [];
+        for (string? after = null; ;)
+        {
+            var rows = await store.ReadPageAsync(shard, EntityKind.Station, after, StationScan.PageSize, CancellationToken.None).ConfigureAwait(false);
+            found.AddRange(rows.Where(row => StationRows.TimersOf(row).Any(timer => timer.Module == module)).Select(row => row.Key));
+            if (rows.Count < StationScan.PageSize) return found;
+            after = rows[^1].Key;
+        }
     }
 
     private async Task<string> ElsewhereAsync(ShardId shard)

@@ -42,6 +42,7 @@ internal sealed class ModuleInvoker(IModuleAccess node, StationFinder stations, 
             var input = data is { } given ? ParseInput(station, given) : await stations.InputAsync(station, configured, cancellation).ConfigureAwait(false);
             limit.CancelAfter(TimeSpan.FromMilliseconds(configured.CallTimeoutMs));
             var begun = Stopwatch.GetTimestamp();
+            input = ReceivedInput.AsTriggered(input, configured, node.Pipeline);
             var moduleCall = new ModuleCall(default, configured, input) { TraceParents = traceParent is null ? [] : [traceParent] };
             using var activity = code is Workers.PythonModule ? null : Traces.BeginCall(moduleCall);
             // Module code may block, so it runs on a dedicated thread. The node needs the thread pool to stay in its cluster.

@@ -58,6 +58,15 @@ internal static class ReceivedInput
         static double Number(JsonNode? value) => value is null ? 0 : double.Parse(value.ToJsonString(), System.Globalization.CultureInfo.InvariantCulture);
     }
 
+    /// <summary>Returns the input as if the module's newest triggering topic had caused a call.</summary>
+    public static ModuleInput AsTriggered(ModuleInput input, ModuleConfiguration module, PipelineConfiguration pipeline)
+    {
+        var ages = input.Quality.AgeSeconds.Where(age => module.Topics.Contains(age.Key) && pipeline.Triggers(age.Key, module)).OrderBy(age => age.Value);
+        var topic = ages.Select(age => age.Key).Concat(module.Topics.Where(name => pipeline.Triggers(name, module))).FirstOrDefault();
+        var cause = new CallCause(topic is null || input.Span is not null ? null : new CauseName(topic), input.TimeMs);
+        return new ModuleInput(input.Station, input.TimeMs, input.Fragments, input.Quality) { Span = input.Span, State = input.State, Cause = cause };
+    }
+
     private static EventSpan? SpanOf(JsonNode? window)
     {
         if (window is not JsonObject fields || fields["revision"] is not JsonValue number || !number.TryGetValue<int>(out var revision)) return null;

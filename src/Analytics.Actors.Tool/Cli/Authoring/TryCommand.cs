@@ -217,7 +217,9 @@ internal sealed class TryCommand
                     var response = await node.GetAsync(
                         $"/api/v1/station?id={Uri.EscapeDataString(id)}&module={Uri.EscapeDataString(wanted)}", cancellation)
                         .ConfigureAwait(false);
-                    if (response?["input"] is JsonObject fields) given = ReceivedInput.Of(fields, configured, state: response["state"]);
+                    if (response?["input"] is JsonObject fields)
+                        given = ReceivedInput.AsTriggered(
+                            ReceivedInput.Of(fields, configured, state: response["state"]), configured.Modules[wanted], configured);
                     return given is null ? CommandRoot.Failed : CommandRoot.Done;
                 }
                 catch (BadArgumentsException refused)
@@ -280,6 +282,8 @@ internal sealed class TryCommand
     private static string RecordsExample(PipelineConfiguration pipeline, string? declaration, string module, string id)
     {
         var topic = declaration is null ? null : pipeline.Topics[declaration];
+        // Items come from the records of other stations and topics.
+        if (declaration is not null && pipeline.IsItemTopic(declaration)) return $"analytics modules try {module} --records FILE --station {id}";
         // A grid of samples needs more than the latest few records.
         var records = $"analytics records {topic?.SourceName}{(topic is { Grid.IsSampled: true } ? " --since 1d" : "")}";
         return topic?.Lookup is { Entries: null } lookup

@@ -281,7 +281,7 @@ internal sealed class SendSession : IDisposable
             return count;
         }
 
-        if (request.Create is not { } wanted || target.SourceOf(topic) is not null)
+        if (request.Create is not { } wanted || target.SourceOf(topic) is not null || target.HasSenders(topic))
             throw target.NoTopic(topic, all.Keys, " Use --create 4 to create it with 4 partitions.");
 
         using var admin = new TopicAdmin(target.Kafka);

@@ -59,13 +59,42 @@ public sealed class EffectTests
         node.AdvanceWithEnds(1_000);
         for (var number = 8; number >= 0; number--)
         {
-            node.Complete("m", $"S{number}", CoreNode.Nothing with { Effects = new CallEffects([], [Note(number)], false) });
+            node.Complete("m", $"S{number}", Sending(number));
             node.AdvanceWithEnds(300);
             if (number == 4) node.Restart();
             node.AdvanceWithEnds(300);
         }
         node.AdvanceWithEnds(10_000);
         node.Calls.Where(call => call.Module == "notes").Select(call => (int)call.Input["n"]!).ShouldBe(Enumerable.Range(0, 9));
+    }
+
+    [Fact]
+    public void The_hanging_call_of_a_late_record_does_not_hold_the_live_items_of_other_keys()
+    {
+        var node = JoinNode.Stopped(Pipeline, new CoreNodeOptions()).Module("m", call => call.Station == "S1" ? null : Sending(1));
+        node.Restart();
+        node.AdvanceWithEnds(10_000);
+        node.Produce("METERS", """{"stationId":"S1","kw":1}""", timestampMs: node.NowMs - 20_000);
+        node.Produce("METERS", """{"stationId":"S2","kw":1}""");
+        node.AdvanceWithEnds(200);
+        node.Calls.Select(call => $"{call.Module} {call.Station}").ShouldBe(["m S1", "m S2", "notes X"]);
+    }
+
+    [Fact]
+    public void An_erased_sender_leaves_the_list_of_its_site()
+    {
+        var node = new CoreNode("""
+            { "topics": { "METERS": {}, "NOTES": { "from": ["m"], "mode": "device", "device": "id", "shape": { "kind": "devices", "member": "all" } } },
+              "modules": { "m": { "topics": ["METERS"] }, "site": { "topics": ["NOTES"] } } }
+            """).Module("m", call => CoreNode.Nothing with
+        {
+            Effects = new CallEffects([], [new OutgoingItem("NOTES", "X", Encoding.UTF8.GetBytes($$"""{"id":"{{call.Station}}"}"""))], false),
+        });
+        foreach (var station in (string[])["S1", "S2"]) node.Produce("METERS", $$"""{"stationId":"{{station}}"}""");
+        node.Restart();
+        node.Send(new StationCommandIssued(1, node.Shard.Id, node.Shard.Epoch, "S1", StationCommand.Forget, "operator"));
+        node.Advance(1_000);
+        node.Calls[^1].Input["all"]!.ToJsonString().ShouldBe("""[{"id":"S2"}]""");
     }
 
     [Fact]
@@ -135,6 +164,8 @@ public sealed class EffectTests
         node.Write("METERS", $$"""{"stationId":"{{station}}","kw":{{kw}}}""", timestampMs: timestampMs);
 
     private static OutgoingItem Note(int number) => new("NOTES", "X", Encoding.UTF8.GetBytes($$"""{"n":{{number}}}"""));
+
+    private static CallOutcome Sending(int number) => CoreNode.Nothing with { Effects = new CallEffects([], [Note(number)], false) };
 
     // Sends a note after five minutes without a record.
     private static CallOutcome? Watchdog(SeenCall call) => CoreNode.Nothing with

@@ -58,7 +58,6 @@ public sealed class StepTests : IAsyncLifetime
             return attempts == 1 ? throw new InvalidOperationException("once") : null;
         });
         await SendAsync(run, "S1", "a");
-        await run.AdvanceAsync(TimeSpan.FromSeconds(1));
         run.ItemsOf("m").Select(sent => $"{sent.Topic} {sent.Key} {sent.Item}").ShouldBe(["""NOTES X {"n":2}"""]);
         run.TimersOf("m", "S1").Keys.ShouldBe(["t2"]);
         run.InputsOf("notes").ShouldHaveSingleItem().Station.ShouldBe("X");
@@ -86,7 +85,6 @@ public sealed class StepTests : IAsyncLifetime
             return new { ok = true };
         });
         await SendAsync(run, "S1", "a");
-        await run.AdvanceAsync(TimeSpan.FromSeconds(10));
         run.FailuresOf("m").ShouldHaveSingleItem().Reason.ShouldContain(reason);
         (run.ResultsOf("m").Count, run.InputsOf("notes").Count, run.TimersOf("m", "S1").Count, run.StateOf("m", "S1")).ShouldBe((0, 0, 0, null));
 

@@ -96,7 +96,7 @@ public sealed class PythonEffectTests
         .Write("pipeline.json", $$"""
             { "topics": { "METERS": { "fields": ["kw"] },
                           "DEMAND": { "from": ["report"], "mode": "device", "device": "id", "shape": { "kind": "devices", "member": "chargers" } } },
-              "modules": { "report": { "topics": ["METERS"], "retries": 0, {{declaration}} }, "site": { "topics": ["DEMAND"], "code": "python:m:site" } } }
+              "modules": { "report": { "topics": ["METERS"], {{declaration}} }, "site": { "topics": ["DEMAND"], "code": "python:m:site" } } }
             """);
 
     private static Task<CommandRun> RunAsync(ModuleFolder folder, params string[] command) =>

@@ -5,6 +5,8 @@ namespace Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
 /// <summary>The consecutive calls of one version of a module for one station. They end with the first failure.</summary>
 internal sealed class ModuleRun
 {
+    private bool hasOutput;
+
     /// <summary>The result, timers and items of each round, or null if the round had none.</summary>
     public List<ResultProfile?> Results { get; } = [];
 
@@ -16,12 +18,14 @@ internal sealed class ModuleRun
     public bool WasCalled => Failure is not null || DurationMs is not null;
     public bool HasSucceeded => Failure is null && DurationMs is not null;
     public bool IsSlow => Failure?.Kind == CallOutcomeKind.Timeout || DurationMs >= 1_000;
-    public bool HasResult => Failure is null && Results.Exists(result => result is not null);
+    /// <summary>True if a call had a result or items. Timers alone show little of what the module computes.</summary>
+    public bool HasResult => Failure is null && hasOutput;
 
     /// <param name="outcome">Null if the module was skipped.</param>
     public void Add(CallOutcome? outcome)
     {
         Results.Add(outcome is { Kind: CallOutcomeKind.Result } or { IsSuccess: true, Effects.IsEmpty: false } ? new ResultProfile(outcome.Value) : null);
+        hasOutput |= outcome is { Kind: CallOutcomeKind.Result } or { IsSuccess: true, Effects.Items.Count: > 0 };
         if (outcome is { IsSuccess: true, DurationUs: var us }) DurationMs = Math.Min(DurationMs ?? double.MaxValue, us / 1000.0);
         else Failure ??= outcome;
     }
