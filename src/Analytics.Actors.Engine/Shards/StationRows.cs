@@ -155,7 +155,7 @@ internal static class StationRows
 
     /// <summary>Returns the timers of modules in a station's own row.</summary>
     public static IEnumerable<ModuleTimer> TimersOf(EntityState row) =>
-        StationState.Parser.ParseFrom(row.State).Timers.Select(timer => new ModuleTimer(timer.Module, timer.Name, timer.DueMs));
+        StationState.Parser.ParseFrom(row.State).Timers.Select(ModuleTimer.Of);
 
     public static string WindowKey(string station, string topic) => station + KeySeparator + topic;
 
@@ -247,7 +247,7 @@ internal static class StationRows
         }
 
         foreach (var interval in state.Intervals) station.Intervals.Restore(new Interval(interval.Module, interval.DueMs));
-        foreach (var timer in state.Timers) (station.ModuleTimers ??= new ModuleTimers()).Add(new ModuleTimer(timer.Module, timer.Name, timer.DueMs));
+        foreach (var timer in state.Timers) (station.ModuleTimers ??= new ModuleTimers()).Add(ModuleTimer.Of(timer));
         foreach (var unsent in state.Unsent)
             station.Context.Items.Hold(new UnsentItems(station, unsent.Module, CallPlace.Of(unsent.Place, nowMs), unsent.Events));
         if (state.Listed.Count > 0) (station.Items ??= new StationItems()).Listed.AddRange(state.Listed);

@@ -99,6 +99,7 @@ internal static class StationStateWriter
         for (var index = timers.All.Count - 1; index >= 0; index--)
         {
             var start = state.Length;
+            state.Number(ModuleTimerState.LateMsFieldNumber, timers.All[index].LateMs);
             state.Number(ModuleTimerState.DueMsFieldNumber, timers.All[index].DueMs);
             state.Text(ModuleTimerState.NameFieldNumber, timers.All[index].Name);
             state.Text(ModuleTimerState.ModuleFieldNumber, timers.All[index].Module);

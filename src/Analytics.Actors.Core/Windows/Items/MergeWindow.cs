@@ -103,6 +103,8 @@ internal sealed class MergeWindow : TopicWindow
             var item = items[i];
             if (HasDevices && DeviceCode.IsRemoval(item.Span))
             {
+                // The removal of an expired device must trigger nothing, whether or not a sweep has come first.
+                Age(nowMs);
                 changed |= Remove(DeviceCode.RemovedBy(item.Span));
                 continue;
             }

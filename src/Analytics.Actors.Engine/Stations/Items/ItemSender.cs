@@ -157,8 +157,8 @@ internal sealed class ItemSender
             var key = clock.Index > 0 ? clock.KeyAt(nowMs) : new OrderKey(nowMs);
             return new CallPlace(clockMs, sequence, key with { Path = FormattableString.Invariant($"{key.Path}{index:X8}") }) { SinceMs = nowMs };
         }
-        // A timer that a record has set for its own moment follows that record.
-        var followsRecord = station.Windows.LastRecordMs(clock) >= clockMs;
+        // A timer that a record has set for its own moment or earlier follows that record.
+        var followsRecord = timerMs < clockMs || station.Windows.LastRecordMs(clock) >= clockMs;
         return new CallPlace(clockMs, followsRecord ? sequence : 0, new OrderKey(timerMs ?? clockMs) { Path = station.Id + PathSeparator }) { SinceMs = nowMs };
     }
 

@@ -36,7 +36,7 @@ internal static class StationEffects
             ModuleTimers.Cancel(station, module.Name);
             if (outputs.Settings.DetailedEvents) outputs.Raise(new KeyForgotten(outputs.Shard, station.Id, module.Name));
         }
-        foreach (var change in effects.Timers) ModuleTimers.Change(station, module.Name, change);
+        foreach (var change in effects.Timers) ModuleTimers.Change(station, module.Name, change, trigger.Captured?.TimeMs ?? 0);
     }
 
     // The result is uploaded in any case, so one without a key becomes a dead letter of the topic, and does not fail the call.

@@ -1,12 +1,20 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Engine.Outputs;
 
 namespace Analytics.Actors.Engine.Stations.Timers;
 
 /// <summary>A timer that a module has set for one station.</summary>
-internal readonly record struct ModuleTimer(string Module, string Name, long DueMs);
+/// <param name="LateMs">How long the due time had already passed in the call that set the timer.</param>
+internal readonly record struct ModuleTimer(string Module, string Name, long DueMs, long LateMs = 0)
+{
+    /// <summary>The time of the clock at which the timer fires.</summary>
+    public long FiresMs => DueMs + LateMs;
+
+    public static ModuleTimer Of(ModuleTimerState saved) => new(saved.Module, saved.Name, saved.DueMs, saved.LateMs);
+}
 
 /// <summary>The timers that the modules of one station have set. Only a station that has had one allocates this object.</summary>
 /// <remarks>
@@ -25,14 +33,15 @@ internal sealed class ModuleTimers
 
     public IEnumerable<string> NamesOf(string module) => timers.Where(timer => timer.Module == module).Select(timer => timer.Name);
 
-    public static void Change(Station station, string module, TimerChange change)
+    /// <param name="inputMs">The time of the input of the call that makes the change.</param>
+    public static void Change(Station station, string module, TimerChange change, long inputMs = 0)
     {
         if (change.DueMs is null && station.ModuleTimers is null) return;
         var own = station.ModuleTimers ??= new ModuleTimers();
         var existed = own.timers.RemoveAll(timer => timer.Module == module && timer.Name == change.Name) > 0;
         if (change.DueMs is { } dueMs)
         {
-            own.Add(new ModuleTimer(module, change.Name, dueMs));
+            own.Add(new ModuleTimer(module, change.Name, dueMs, Math.Max(0, inputMs - dueMs)));
             station.Context.Calls.Modules.TimerSet(module);
         }
         else if (!existed)
@@ -66,7 +75,7 @@ internal sealed class ModuleTimers
         {
             if (timers[index].DueMs > untilMs || !station.Context.Modules.TryGetValue(timers[index].Module, out var module)) continue;
             if (station.Context.ClockOf(module) != clock || IsBehindCall(station, timers[index])) continue;
-            using var pinned = clock.PinToCall(Math.Max(timers[index].DueMs, station.Windows.LastRecordMs(clock)));
+            using var pinned = clock.PinToCall(Math.Max(timers[index].FiresMs, station.Windows.LastRecordMs(clock)));
             Fire(station, module, index, [], nowMs);
             index = -1;
         }
@@ -106,7 +115,7 @@ internal sealed class ModuleTimers
         var isOvertaken = module is not null && station.Calls.Of(timer.Module).First is not null;
         if (!isOvertaken && timer.DueMs > clock.TimersAt(nowMs))
         {
-            station.Timers.Wake(station, clock, timer.DueMs);
+            station.Timers.Wake(station, clock, timer.FiresMs);
             return false;
         }
         if (module is null)
@@ -117,6 +126,7 @@ internal sealed class ModuleTimers
         }
         if (!isOvertaken && station.Timers.TryAwaitSources(station, module, timer.DueMs, nowMs)) return false;
         var previous = isOvertaken ? ended.FindLast(call => call.Module == module.Name).Topics : null;
+        using var pinned = clock.PinToCall(previous is null ? clock.At(nowMs) : Math.Max(timer.FiresMs, clock.At(nowMs)));
         Fire(station, module, index, previous ?? [], nowMs);
         return true;
     }

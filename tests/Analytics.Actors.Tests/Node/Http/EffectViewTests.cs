@@ -34,7 +34,7 @@ public sealed class EffectViewTests
         metrics.Value("data_analysis_module_timers_total", "module", "m", "event", "set").ShouldBe(1);
         metrics.Value("data_analysis_module_items_total", "module", "m", "topic", "NOTES").ShouldBe(1);
 
-        (await CommandRun.AtAsync(node, "modules", "reset-state", "m", "--all-stations", "--yes")).ExitCode.ShouldBe(0);
+        (await CommandRun.AtAsync(node, "modules", "reset-state", "m", "--yes")).Code.ShouldBe(0);
         (await node.ReadAsync("/api/v1/station?id=S1"))["timers"]!.AsArray().ShouldBeEmpty();
     }
 
