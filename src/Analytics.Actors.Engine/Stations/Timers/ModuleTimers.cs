@@ -27,7 +27,7 @@ internal sealed class ModuleTimers
     private readonly List<ModuleTimer> timers = [];
 
     // The calls that have ended since the last review. If later records have changed the windows, a timer gets the input of the call before it.
-    private readonly List<(string Module, CapturedTopic[] Topics)> ended = [];
+    private readonly List<(string Module, CapturedInput Input)> ended = [];
 
     public IReadOnlyList<ModuleTimer> All => timers;
 
@@ -64,7 +64,7 @@ internal sealed class ModuleTimers
 
     public void CallEnded(Trigger trigger)
     {
-        if (trigger.Captured is { } input) ended.Add((trigger.Module, input.Topics));
+        if (trigger.Captured is { } input) ended.Add((trigger.Module, input));
     }
 
     /// <summary>Fires the timers that precede a record, before the record changes a window. The merge has applied all older records.</summary>
@@ -125,11 +125,15 @@ internal sealed class ModuleTimers
             return true;
         }
         if (!isOvertaken && station.Timers.TryAwaitSources(station, module, timer.DueMs, nowMs)) return false;
-        var previous = isOvertaken ? ended.FindLast(call => call.Module == module.Name).Topics : null;
-        using var pinned = clock.PinToCall(previous is null ? clock.At(nowMs) : Math.Max(timer.FiresMs, clock.At(nowMs)));
-        Fire(station, module, index, previous ?? [], nowMs);
+        var previous = isOvertaken ? ended.FindLast(call => call.Module == module.Name).Input : null;
+        var inputMs = previous is null ? clock.At(nowMs) : Math.Max(timer.FiresMs, previous.TimeMs);
+        using var pinned = clock.PinToCall(inputMs);
+        Fire(station, module, index, previous is null ? [] : Aged(previous, inputMs), nowMs);
         return true;
     }
+
+    private static CapturedTopic[] Aged(CapturedInput input, long timeMs) => Array.ConvertAll(input.Topics, topic =>
+        topic.Fragment is null ? topic : topic with { AgeSeconds = Math.Round((topic.AgeSeconds * 1000) + (timeMs - input.TimeMs)) / 1000 });
 
     private void Fire(Station station, ModuleConfiguration module, int index, CapturedTopic[] pinned, long nowMs)
     {
