@@ -7,6 +7,9 @@ namespace Analytics.Actors.Engine.Stations.Items;
 /// <param name="bytesMax">The size of the unsent items at which their causes must wait.</param>
 internal sealed class SendingGroup(GroupClock clock, StationContext context, long bytesMax)
 {
+    // The size of the items that wait at most for a timer which in turn waits for its sources.
+    private const long HeldForTimersMax = 8 * 1024 * 1024;
+
     private readonly SortedSet<(CallPlace Place, Trigger Trigger, Station Station)> pending =
         new(Comparer<(CallPlace Place, Trigger Trigger, Station Station)>.Create(
             static (one, other) => (one.Place, one.Trigger.Id).CompareTo((other.Place, other.Trigger.Id))));
@@ -59,7 +62,7 @@ internal sealed class SendingGroup(GroupClock clock, StationContext context, lon
 
     // A result can set a timer that the clock has already passed, and a timer can wait for its sources. Backpressure would keep those from being read.
     private long? FirstPassedTimerMs() => DueTimes.Earlier(
-        context.TimersOf(clock).FirstDue(clock.LimitMs)?.DueMs, UnsentBytes > bytesMax && !AwaitsCall ? null : context.WaitingTimers.FirstOfModules(clock));
+        context.TimersOf(clock).FirstDue(clock.LimitMs)?.DueMs, UnsentBytes > HeldForTimersMax ? null : context.WaitingTimers.FirstOfModules(clock));
 
     private bool MayLeave(CallPlace place, CallPlace? awaited, in ShardStanding shard, long nowMs)
     {
