@@ -141,8 +141,8 @@ internal sealed class ChannelInput(GroupMerge merge, Shard shard, InboundChannel
         else if (progress.HasCompleteAgeMs) Progress.Add(new InputEnd(progress.Sequence + 1, progress.AskedMs - progress.CompleteAgeMs));
         var hasCaughtUp = progress is { HasBacklog: false, HasCompleteAgeMs: true } && progress.AskedMs - progress.CompleteAgeMs >= neededMs;
         if (hasMoved || hasCaughtUp) pollMs = PollMinMs;
-        // A late input has taken the merge back. It passes this position again, because the receivers of its own items wait for that.
-        if (!HasHead && Merge.Outgoing.Count > 0 && Merge.Intake.Clock.Position.Precedes(Bound)) Bound = default;
+        // A merge loses its position through a late input, or by being idle. It then passes the sender's position again.
+        if (!HasHead && Merge.IsShortOf(Bound)) Bound = default;
         report = progress;
     }
 

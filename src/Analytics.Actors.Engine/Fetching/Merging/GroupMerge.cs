@@ -98,6 +98,9 @@ internal sealed class GroupMerge
     /// <summary>The key that the merge has reached, or null if it has applied nothing since it was last idle.</summary>
     public OrderKey? Position => Wait != WaitReason.None && clock.Position != idlePosition ? clock.Position : null;
 
+    /// <summary>True if the merge waits, and the receivers of its own events may wait for it to pass this position of a sender.</summary>
+    public bool IsShortOf(in OrderKey key) => outgoing.Length > 0 && Wait != WaitReason.None && (Position?.Precedes(key) ?? true);
+
     /// <summary>The shard has applied all records that were in the log at this time, and fired the timers between them.</summary>
     public long AppliedUntilMs { get; private set; }
 
@@ -227,6 +230,7 @@ internal sealed class GroupMerge
             clock.NoteWait(nowMs - Math.Max(busySinceMs, timeMs), nowMs);
         }
 
+        if (!overtakes) idlePosition = default;
         progressMs = nowMs;
         endMs = null;
         inputs.Update(input, nowMs);
