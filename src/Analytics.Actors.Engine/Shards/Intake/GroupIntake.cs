@@ -118,7 +118,8 @@ internal sealed class GroupIntake(GroupClock clock, ShardStations stations, Stat
             if (!TrySkip(new BacklogGap(clock.BacklogFromMs, fromMs, untilMs), nowMs)) return false;
         }
 
-        return TryFire(untilMs, step, nowMs, isGap: true);
+        // The call of a timer can set another one that is also due in the gap.
+        return TryFire(untilMs, step, nowMs, isGap: true) && !(context.Calls.Modules.WithTimers.Count > 0 && clock.IsLagging && Results.MustWaitForAll(nowMs));
     }
 
     private bool TryFire(long untilMs, in MergeStep step, long nowMs, bool isGap = false)
