@@ -1,10 +1,8 @@
-using Analytics.Actors.Core;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
-using Analytics.Actors.Node.Offline;
 
 namespace Analytics.Actors.Node.Testing;
 

@@ -4,7 +4,6 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Binary;
-using Analytics.Actors.Core.Times;
 using Analytics.Actors.Engine.Nodes;
 
 namespace Analytics.Actors.Simulation;

@@ -1,4 +1,3 @@
-using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Engine.Checkpoints;

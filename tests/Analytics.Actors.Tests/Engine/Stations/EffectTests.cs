@@ -1,6 +1,8 @@
 using System.Text;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Tests.Core.Pipeline;
 using Analytics.Actors.Tests.Engine.Fetching;
@@ -144,7 +146,7 @@ public sealed class EffectTests
         var node = new CoreNode(PipelineFiles.Valid(Pipeline).BeforeUpgrade()).Module("m", Watchdog);
         node.Produce("METERS", """{"stationId":"S1","kw":1}""");
         node.Advance(10 * Minute);
-        node.Events.OfType<Analytics.Actors.Engine.Outputs.CallEnded>().First().Reason.ShouldContain("Finish the upgrade");
+        node.Events.OfType<CallEnded>().First().Reason.ShouldContain("Finish the upgrade");
         node.Calls.ShouldNotContain(call => call.Call.Input.Cause.Timer != null);
     }
 
