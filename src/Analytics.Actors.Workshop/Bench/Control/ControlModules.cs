@@ -3,7 +3,7 @@ using Analytics.Actors.Core.Modules;
 namespace Analytics.Actors.Workshop.Bench.Control;
 
 /// <summary>The first module of the control benchmark. It reports a charger's demand to its site, and 0 after a minute without a reading.</summary>
-public sealed class ChargerReport
+public sealed class DemandReport
 {
     public object? Call(Reading input, CallContext call)
     {

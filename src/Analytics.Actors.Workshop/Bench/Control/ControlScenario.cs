@@ -27,7 +27,7 @@ internal sealed class ControlScenario : IBenchScenario
             "DEMAND": { "from": ["report"], "mode": "device", "device": "charger", "shape": { "kind": "devices", "member": "chargers" } },
             "LIMITS": { "from": ["share"], "fields": ["limitKw"] } },
           "modules": {
-            "report": { "topics": ["METERS"], "code": "{{Code}}.{{nameof(ChargerReport)}}", "batch": "none" },
+            "report": { "topics": ["METERS"], "code": "{{Code}}.{{nameof(DemandReport)}}", "batch": "none" },
             "share": { "topics": ["DEMAND"], "code": "{{Code}}.{{nameof(SiteShare)}}", "batch": "none" },
             "command": { "topics": ["LIMITS"], "code": "{{Code}}.{{nameof(ChargerCommand)}}", "batch": "none" } }
         }
@@ -150,7 +150,8 @@ internal sealed class ControlScenario : IBenchScenario
         return (node.Process.ProcessorSeconds() - before) / duration.TotalSeconds;
 
         Task AwaitCallsAsync(int calls) => OutageScenario.AwaitAsync(Invariant($"{calls} calls"), async () =>
-            ((long?)(await node.RequestAsync("api/v1/modules", null, cancellation).ConfigureAwait(false))[0]!["calls"]!["nothing"] ?? 0) >= calls, cancellation);
+            ((long?)(await node.RequestAsync("api/v1/modules", null, cancellation).ConfigureAwait(false))[0]!["calls"]!["nothing"] ?? 0) >= calls,
+                cancellation);
     }
 
     private static async Task StartAsync(
