@@ -16,7 +16,7 @@ internal sealed class ControlScenario : IBenchScenario
 {
     private const string Topic = "METERS";
     private const int Shards = 16, DefaultChargers = 10_000, ChargersPerSite = 20, DefaultTimers = 1_000_000, KeysPerRecord = 1_000;
-    private const double ReportSeconds = 10, DefaultSeconds = 20, GoalMs = 100;
+    private const double ReportSeconds = 10, DefaultSeconds = 30, GoalMs = 100;
 
     private static readonly string Code = $"csharp:{Path.GetFileName(typeof(ControlScenario).Assembly.Location)}#{typeof(ControlScenario).Namespace}";
 
@@ -47,10 +47,11 @@ internal sealed class ControlScenario : IBenchScenario
     public async Task<IReadOnlyList<BenchFigure>> RunAsync(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
         List<(double Median, double Slow, double Cores)> loops = [];
-        for (var run = 1; run <= options.Runs; run++)
+        for (var run = options.FirstRun; run <= options.Runs; run++)
         {
-            loops.Add(await LoopAsync(options, progress, cancellation).ConfigureAwait(false));
-            progress.Report(Invariant($"{Runs.Label(run, options)}: median {loops[^1].Median:0.0} ms"));
+            var loop = await LoopAsync(options, progress, cancellation).ConfigureAwait(false);
+            progress.Report(Invariant($"{Runs.Label(run, options)}: median {loop.Median:0.0} ms"));
+            if (run > 0) loops.Add(loop);
         }
         var withTimers = await IdleAsync(options, waits: true, progress, cancellation).ConfigureAwait(false);
         var without = await IdleAsync(options, waits: false, progress, cancellation).ConfigureAwait(false);
