@@ -43,6 +43,10 @@ internal sealed record ConfigurationPlan(
         {
             var (before, after) = (from.Topics.GetValueOrDefault(name), to.Topics.GetValueOrDefault(name));
             if (before is null) changes.Add(new($"topic {name}", "added", DescribeSource(after!, to)));
+            else if (after is null && before.From.Count > 0)
+                changes.Add(new($"topic {name}", "removed",
+                    $"calls of {string.Join(", ", before.From)} fail if they still send to it, "
+                    + "and items in transit become dead letters (unknown-topic)", true));
             else if (after is null)
                 changes.Add(new($"topic {name}", "removed",
                     "consumption stops at the current offsets. The topic's windows remain in the store unused, and station events in transit become "

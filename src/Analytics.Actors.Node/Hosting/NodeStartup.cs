@@ -167,7 +167,10 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         var pool = new SupervisedPool(
             options.NodeId,
             report => new ModulePool(context.Modules.Use(pipeline), options.Pools, report, context.Observer.CallFinished,
-                areShardsIdle: router.ExecutorCount > 1 ? () => router.IsIdle : null),
+                areShardsIdle: router.ExecutorCount > 1 ? () => router.IsIdle : null)
+            {
+                Effects = new EffectCheck(() => context.Pipeline, options.MaxRecordBytes),
+            },
             message => router.Post(message), log.Add, TimeProvider.System)
         {
             RunsAllShards = () => router.ShardCounts().Sum() == options.Shards,

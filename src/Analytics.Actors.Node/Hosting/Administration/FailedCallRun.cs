@@ -197,8 +197,8 @@ internal sealed class FailedCallRun(DeadLetterRequest request, ReplayShard shard
             warnings.Add($"Module {module.Name} keeps state. Each call got the state of its failure, and the live state still lacks the replayed calls.");
         if (outcome is { IsSuccess: true, Effects.IsEmpty: false })
         {
-            warnings.Add($"Module {module.Name} has set timers or sent items. A replay applies neither, because later calls have overtaken them. "
-                + "To see them, run: analytics modules try --dead-letter ID");
+            warnings.Add($"Module {module.Name} has set timers or sent items. A replay applies neither, so its receivers lack these items. "
+                + "To correct their results, use analytics recompute. To see the items, run: analytics modules try --dead-letter ID");
         }
         return outcome with { State = default, Effects = null };
     }

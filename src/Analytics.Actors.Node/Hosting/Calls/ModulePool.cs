@@ -61,6 +61,9 @@ internal sealed class ModulePool : IDisposable
         }
     }
 
+    /// <summary>Checks the timers and items of each call, unless it is null.</summary>
+    public EffectCheck? Effects { get; init; }
+
     /// <summary>The number of running calls.</summary>
     public int RunningCount => Executors().Sum(executor => executor.Running.Count);
 
@@ -131,7 +134,7 @@ internal sealed class ModulePool : IDisposable
         foreach (var call in calls) outcomes.Add(call, new(TaskCreationOptions.RunContinuationsAsynchronously));
         ExecutorOf(calls[0].Module)?.Enqueue(calls, (call, callReport) =>
         {
-            if (WithVersion(call, callReport).Outcome is { } outcome) outcomes[call].TrySetResult(outcome);
+            if (WithVersion(call, Checked(call, callReport)).Outcome is { } outcome) outcomes[call].TrySetResult(outcome);
         });
         try
         {
@@ -196,8 +199,12 @@ internal sealed class ModulePool : IDisposable
         }
     }
 
+    private CallReport Checked(ModuleCall call, in CallReport ended) =>
+        ended.Outcome is { Effects.IsEmpty: false } outcome && Effects is { } check ? ended with { Outcome = check.Apply(call, outcome) } : ended;
+
     private void OnCompleted(ModuleCall call, CallReport callReport)
     {
+        callReport = Checked(call, callReport);
         if (callReport.Outcome is { Kind: not CallOutcomeKind.Deferred } outcome) finished?.Invoke(call.Module.Name, callReport.Took, outcome.Kind);
         report(call, WithVersion(call, callReport));
     }

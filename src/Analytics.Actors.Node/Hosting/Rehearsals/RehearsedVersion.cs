@@ -3,7 +3,6 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Stations;
-using Analytics.Actors.Engine.Stations.Items;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
 using Analytics.Actors.Node.Modules;
@@ -58,7 +57,7 @@ internal sealed class RehearsedVersion : IRehearsedVersion, IAsyncDisposable
             Services = ModuleServices.None with { Application = node.Dependencies.Application },
             SourcesOf = name => isRunning ? (node.Modules.All.GetValueOrDefault(name) as PythonModule)?.Workers.Code?.Sources : null,
         };
-        pool = new ModulePool(code, node.Options.Pools, (_, _) => { });
+        pool = new ModulePool(code, node.Options.Pools, (_, _) => { }) { Effects = new EffectCheck(() => pipeline, node.Options.MaxRecordBytes) };
         node.Archives.Hold(this, pipeline.Deployment);
     }
 
@@ -167,15 +166,19 @@ internal sealed class RehearsedVersion : IRehearsedVersion, IAsyncDisposable
         if (input is null) return null;
         for (var attempt = 1; ; attempt++)
         {
-            var returned = await AttemptAsync(new ModuleCall(default, module, input) { Order = CallOrder.Replay }, cancellation).ConfigureAwait(false);
-            var outcome = EffectRules.Of(pipeline, node.Options.MaxRecordBytes).Check(module, input.Cause, [], returned, input.TimeMs);
+            var outcome = await AttemptAsync(new ModuleCall(default, module, input) { Order = CallOrder.Replay }, cancellation).ConfigureAwait(false);
             if (RecordSize.OfOutcome(outcome.Json.Length) > node.Options.MaxRecordBytes)
                 return new CallOutcome(CallOutcomeKind.Error, default, $"the result is {outcome.Json.Length} bytes, and fits into no record of maxRecordBytes");
-            if (!AttemptPolicy.IsRetried(module, attempt, outcome)) return outcome;
+            if (!AttemptPolicy.IsRetried(module, attempt, outcome)) return WithDelays(outcome, input.Cause.TimeMs);
             var delayMs = delaysRetries ? Math.Min(RetryDelayMaxMs, AttemptPolicy.RetryDelayMs(module, attempt, Random.Shared.NextDouble())) : 0;
             await Task.Delay(TimeSpan.FromMilliseconds(delayMs), cancellation).ConfigureAwait(false);
         }
     }
+
+    // The delays of two versions can be compared, unlike their due times.
+    private static CallOutcome WithDelays(CallOutcome outcome, long causeMs) => outcome.Effects is { Timers.Count: > 0 } effects
+        ? outcome with { Effects = effects with { Timers = [.. effects.Timers.Select(timer => timer with { DueMs = timer.DueMs - causeMs })] } }
+        : outcome;
 
     private async Task<CallOutcome> AttemptAsync(ModuleCall call, CancellationToken cancellation)
     {

@@ -8,6 +8,7 @@ using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Engine.Stations;
+using Analytics.Actors.Engine.Stations.Timers;
 
 namespace Analytics.Actors.Node.Hosting.Rehearsals;
 
@@ -34,6 +35,8 @@ internal sealed class StationCopy
 
     // The output topics of the rehearsed modules, and whether their latest calls had a result.
     private readonly Dictionary<string, bool> outputs = new(StringComparer.Ordinal);
+    private readonly HashSet<string> called = new(StringComparer.Ordinal);
+    private readonly List<ModuleTimer> timers;
     private readonly LocalClock? ownClock;
     private readonly long timeMs;
 
@@ -46,17 +49,19 @@ internal sealed class StationCopy
         states = stored.States.ToDictionary(state => state.Name, state => (ReadOnlyMemory<byte>)state.Json);
         if (stored.FailedCall is { } failed) states[failed.Module.Name] = failed.Input.State;
         foreach (var module in stored.WithoutState) states.Remove(module);
+        timers = [.. stored.Rows.Where(row => row.Kind == EntityKind.Station).SelectMany(StationRows.TimersOf)];
         ownClock = FindOwnClock();
         foreach (var topic in topics) windows[topic] = Load(pipeline.Topics[topic]);
         // Between two hourly records, data can expire that every live call has. So the input has the time of the station's last data.
         timeMs = Math.Min(nowMs, windows.Values.Where(window => window.Topic.Scope == TopicScope.Station).Max(window => window.NewestTimeMs) ?? nowMs);
     }
 
-    /// <summary>Returns null if a live station with this data would not call the module.</summary>
+    /// <summary>Returns null if a live station with this data would not call the module. A second call is that of its next timer, if it has one.</summary>
     /// <exception cref="ShapeException">The input cannot be built.</exception>
     public ModuleInput? InputOf(ModuleConfiguration module)
     {
         if (FailedInputOf(module) is { } failed) return ForRehearsal(module, failed);
+        if (!called.Add(module.Name) && PendingTimerOf(module) is { } timer) return InputOfTimer(module, timer);
 
         var (span, entries) = OldestSpanOf(module);
         CapturedTopic[] topics = [.. module.Topics.Select(topic => Capture(topic, entries.GetValueOrDefault(topic, windows[topic])))];
@@ -76,9 +81,19 @@ internal sealed class StationCopy
     {
         if (outcome is { IsSuccess: true, State: { IsEmpty: false } state }) states[module.Name] = ModuleStates.HasFields(state.Span) ? state : default;
         if (outcome?.Effects is { Forgets: true }) states.Remove(module.Name);
+        if (outcome?.Effects is { } effects)
+            timers.RemoveAll(timer => timer.Module == module.Name && (effects.Forgets || effects.Timers.Contains(new TimerChange(timer.Name, null))));
         if (!windows.TryGetValue(module.OutputTopic, out var window)) return;
         outputs[module.OutputTopic] = outcome?.Kind == CallOutcomeKind.Result;
         if (outcome is { Kind: CallOutcomeKind.Result, Json: var json }) window.Receive(new WindowEvent([UploadWriter.Item(stored.Id, json)], timeMs), timeMs);
+    }
+
+    private ModuleTimer? PendingTimerOf(ModuleConfiguration module) => timers.Where(timer => timer.Module == module.Name).Cast<ModuleTimer?>().FirstOrDefault();
+
+    private ModuleInput InputOfTimer(ModuleConfiguration module, ModuleTimer timer)
+    {
+        var input = new CapturedInput(timeMs, [.. module.Topics.Select(topic => Capture(topic, windows[topic]))]);
+        return ForRehearsal(module, input.ToModuleInput(stored.Id, null, default, new CallCause(new CauseName(null, timer.Name), timer.DueMs)));
     }
 
     private static bool IsFresh(CapturedTopic topic) => topic is { Status: not TopicStatus.Missing, IsStale: false };

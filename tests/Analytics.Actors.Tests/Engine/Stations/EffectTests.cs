@@ -4,6 +4,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Routing;
+using Analytics.Actors.Node.Hosting.Rehearsals;
 using Analytics.Actors.Tests.Core.Pipeline;
 using Analytics.Actors.Tests.Engine.Fetching;
 
@@ -80,6 +81,18 @@ public sealed class EffectTests
         node.Produce("METERS", """{"stationId":"S2","kw":1}""");
         node.AdvanceWithEnds(200);
         node.Calls.Select(call => $"{call.Module} {call.Station}").ShouldBe(["m S1", "m S2", "notes X"]);
+    }
+
+    [Fact]
+    public void The_second_call_of_a_rehearsal_is_that_of_the_pending_timer()
+    {
+        var node = new CoreNode(Pipeline).Module("m", Watchdog);
+        node.Produce("METERS", """{"stationId":"S1","kw":1}""");
+        node.Advance(Minute);
+        var rows = node.Checkpoints.SelectMany(checkpoint => checkpoint.Entities).Reverse().DistinctBy(row => (row.Kind, row.Key)).ToList();
+        var copy = new StationCopy(new StoredStation("S1", rows, []), node.Settings.Pipeline, ["METERS"], node.NowMs);
+        var module = node.Settings.Pipeline.Modules["m"];
+        (copy.InputOf(module)!.Cause.Topic, copy.InputOf(module)!.Cause.Timer).ShouldBe(("METERS", "silent"));
     }
 
     [Fact]

@@ -38,6 +38,28 @@ public sealed class EffectViewTests
         (await node.ReadAsync("/api/v1/station?id=S1"))["timers"]!.AsArray().ShouldBeEmpty();
     }
 
+    [Fact]
+    public async Task A_refused_item_counts_as_an_error_of_its_module()
+    {
+        var pipeline = PipelineFiles.Valid("""
+            { "topics": { "METERS": { "fields": ["kw"], "start": "earliest" } }, "modules": { "m": { "topics": ["METERS"], "retries": 0 } } }
+            """);
+        await using var folder = new ModuleFolder();
+        using var broker = LiveNode.StartBroker(pipeline);
+        await using var node = new LiveNode(broker, folder.Root, pipeline, PlainModule.From("m", new Waiter()));
+        await node.StartAsync();
+        await using var platform = new Platform(broker, pipeline);
+        await platform.SendAsync("METERS", """{"stationId":"S1","kw":1}""");
+        await node.WaitUntilAsync("the call has ended", async () => (await OutcomesAsync()).Count > 0);
+        (await OutcomesAsync()).ShouldBe(["error"]);
+
+        async Task<List<string>> OutcomesAsync() =>
+        [
+            .. (await node.ScrapeAsync()).Families.Values.SelectMany(family => family.Samples)
+                .Where(sample => sample is { Name: "data_analysis_call_seconds_count", Value: > 0 }).Select(sample => sample.Labels["outcome"]),
+        ];
+    }
+
     public sealed record Reading(double Kw);
 
     public sealed class Reader

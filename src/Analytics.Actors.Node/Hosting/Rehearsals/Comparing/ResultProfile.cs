@@ -103,12 +103,13 @@ internal sealed class ResultProfile
     public ResultProfile(ReadOnlyMemory<byte> json) => AddFields(JsonElement.Parse(json.Span), null);
 
     /// <summary>Profiles a successful call. Its items count as the fields <c>send(TOPIC)</c>, and its timers as <c>timer(NAME)</c>.</summary>
+    /// <param name="outcome">Its timers have their delays in place of their due times.</param>
     public ResultProfile(CallOutcome outcome)
         : this(outcome.Kind == CallOutcomeKind.Result ? outcome.Json : "{}"u8.ToArray())
     {
         foreach (var item in outcome.Effects?.Items ?? []) AddField($"send({item.Topic})", null, JsonElement.Parse(item.Json.Span));
-        foreach (var (name, dueMs) in outcome.Effects?.Timers ?? [])
-            AddField($"timer({(IsId(name) ? "*" : name)})", null, JsonSerializer.SerializeToElement(dueMs is null ? "canceled" : "set"));
+        foreach (var (name, delayMs) in outcome.Effects?.Timers ?? [])
+            AddField($"timer({(IsId(name) ? "*" : name)})", null, JsonSerializer.SerializeToElement(delayMs / 1000.0));
     }
 
     public OrderedDictionary<string, ResultField> Fields { get; } = new(StringComparer.Ordinal);

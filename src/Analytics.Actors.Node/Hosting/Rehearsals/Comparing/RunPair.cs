@@ -18,8 +18,10 @@ internal sealed class ModuleRun
     public bool WasCalled => Failure is not null || DurationMs is not null;
     public bool HasSucceeded => Failure is null && DurationMs is not null;
     public bool IsSlow => Failure?.Kind == CallOutcomeKind.Timeout || DurationMs >= 1_000;
+    public bool HasResult => Failure is null && Results.Exists(result => result is not null);
+
     /// <summary>True if a call had a result or items. Timers alone show little of what the module computes.</summary>
-    public bool HasResult => Failure is null && hasOutput;
+    public bool HasOutput => Failure is null && hasOutput;
 
     /// <param name="outcome">Null if the module was skipped.</param>
     public void Add(CallOutcome? outcome)
@@ -56,7 +58,7 @@ internal sealed record RunPair(string Module, ModuleRun? Current, ModuleRun New)
         get
         {
             if (Current is not { WasCalled: true, IsSlow: false }) return false;
-            var hasNoResult = !Current.HasResult && !New.HasResult;
+            var hasNoResult = !Current.HasOutput && !New.HasOutput;
             return hasNoResult && Current.HasSucceeded == New.HasSucceeded;
         }
     }
