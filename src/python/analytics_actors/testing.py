@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any, Callable, Dict, Iterable, Mapping, Optional, Union
 
 from . import program
+from .arrays import restore_arrays as restore_arrays
 from .call import CallContext
 from .groups import check_returned, state_of
 from .kit_loop import run_async

@@ -229,7 +229,8 @@ internal sealed class GroupMerge
             clock.NoteWait(nowMs - Math.Max(busySinceMs, timeMs), nowMs);
         }
 
-        if (!overtakes) idlePosition = default;
+        // A position that is passed again counts too, because the receivers of this merge wait for it.
+        if (!overtakes && input is ChannelInput && outgoing.Length > 0) idlePosition = default;
         progressMs = nowMs;
         endMs = null;
         inputs.Update(input, nowMs);

@@ -100,7 +100,8 @@ public class ConfigurationPlanTests
     [InlineData("\"external\": true", "modules that depend on m receive its results directly, and the results of other producers (external) from Kafka")]
     [InlineData("\"scope\": \"global\", \"triggers\": false",
         "consumed if an enabled module depends on m, because every station receives its records (scope \"global\")")]
-    [InlineData("\"station\": \"id\"", "consumed if an enabled module depends on m, because the topic's declared record format differs from the upload format")]
+    [InlineData("\"envelope\": \"list\"", "consumed if an enabled module depends on m, because the topic's declared record format differs from the upload format")]
+    [InlineData("\"station\": \"id\"", "each result of m goes directly to the key that it names")]
     public void A_plan_describes_how_results_reach_dependent_modules(string output, string effect)
     {
         var kept = PipelineFiles.Valid(Text(Topic, Module, After));

@@ -34,6 +34,7 @@ public class ReadAheadTests
     {
         var node = Backlog(OneModule("\"coalesce\": \"every\""), stations: 20);
         node.Shard.Calls.Modules.Returned("m", hasContext: false);
+        node.AdvanceWithEnds(ReadAhead.PauseMaxMs);
         var before = node.Shard.Calls.OfStations.Count();
         node.AdvanceWithEnds(5 * ReadAhead.PauseMaxMs);
         (node.Shard.Calls.OfStations.Count() - before).ShouldBeInRange(3, 5);
