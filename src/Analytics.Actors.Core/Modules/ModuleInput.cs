@@ -74,6 +74,9 @@ public sealed class ModuleInput
     private readonly IReadOnlyList<TopicFragment> fragments;
     private readonly FieldOwners owners;
 
+    // Boxed, because most inputs have none.
+    private readonly object? span;
+
     /// <summary>
     /// Creates an input directly, for example in a unit test of a module. To get the inputs that a pipeline builds from records, use
     /// <c>PipelineRun</c>.
@@ -109,7 +112,7 @@ public sealed class ModuleInput
     /// The event-time window of this call, or null if the module's trigger is not a <c>window</c>. In the JSON form, this is the field
     /// <c>_window</c>.
     /// </summary>
-    public EventSpan? Span { get; init; }
+    public EventSpan? Span { get => (EventSpan?)span; init => span = value; }
 
     /// <summary>
     /// The module's private state for this station, as one UTF-8 JSON object. It is the state that the latest successful call set with

@@ -60,6 +60,9 @@ internal sealed record StationsPassivated(ShardId Shard, int Count) : ShardEvent
 internal sealed record CallEnded(
     ShardId Shard, string Station, string Module, CallOutcomeKind Outcome, string Reason, bool IsFinal, long InputMs) : ShardEvent(Shard)
 {
+    // Boxed, because most calls have none.
+    private readonly object? span;
+
     /// <summary>The time in the module's input. In a backlog, it is earlier than <see cref="InputMs"/>, which is the node's time.</summary>
     public long InputTimeMs { get; init; } = InputMs;
 
@@ -70,7 +73,7 @@ internal sealed record CallEnded(
     public long Trigger { get; init; }
 
     /// <summary>The event-time window that the module was called for; null if the call was not for a window.</summary>
-    public EventSpan? Span { get; init; }
+    public EventSpan? Span { get => (EventSpan?)span; init => span = value; }
 }
 
 /// <summary>

@@ -11,9 +11,9 @@ public sealed class FleetCostTests
 {
     private static readonly Dictionary<string, double> Recorded = new()
     {
-        ["main, window 24, allocated"] = 2_819,
+        ["main, window 24, allocated"] = 2_604,
         ["main, window 24, checkpointed"] = 228,
-        ["main, window 168, allocated"] = 2_805,
+        ["main, window 168, allocated"] = 2_588,
         ["main, window 168, checkpointed"] = 1_408,
         ["model, commits"] = 1.48,
         ["model, checkpointed"] = 4.08,
