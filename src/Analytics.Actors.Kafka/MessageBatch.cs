@@ -25,8 +25,10 @@ internal sealed unsafe class MessageBatch : IDisposable
     private static readonly byte[] TraceHeader = Encoding.UTF8.GetBytes(Engine.Outputs.Header.TraceParent + '\0');
     private static readonly byte[] TraceStateHeader = Encoding.UTF8.GetBytes(Engine.Outputs.Header.TraceState + '\0');
 
-    // Confluent's serializers can put the schema id into these headers instead of in front of the bytes.
+    // The serializers of Confluent and Apicurio can put the schema id into these headers instead of in front of the bytes.
     private static readonly byte[] ValueSchemaHeader = [.. "__value_schema_id\0"u8], KeySchemaHeader = [.. "__key_schema_id\0"u8];
+    private static readonly byte[] ValueContentHeader = [.. "apicurio.value.contentId\0"u8], KeyContentHeader = [.. "apicurio.key.contentId\0"u8];
+    private static readonly byte[] GlobalIdHeader = [.. "apicurio.value.globalId\0"u8];
 
     private readonly Lock gate = new();
     private readonly IntPtr client;
@@ -203,21 +205,17 @@ internal sealed unsafe class MessageBatch : IDisposable
         var isWarm = Engine.Outputs.Header.IsTrue(BytesOf(headers, WarmHeader));
         var isRecomputed = Engine.Outputs.Header.IsTrue(BytesOf(headers, RecomputedHeader));
         if (isWarm || isRecomputed) run.MarkLast(isWarm, isRecomputed);
-        var value = WithSchemaId(headers, ValueSchemaHeader, new ReadOnlySpan<byte>(message->Value, (int)message->ValueLength));
-        var key = WithSchemaId(headers, KeySchemaHeader, new ReadOnlySpan<byte>(message->Key, (int)message->KeyLength));
+        var bytes = new ReadOnlySpan<byte>(message->Value, (int)message->ValueLength);
+        var keyBytes = new ReadOnlySpan<byte>(message->Key, (int)message->KeyLength);
+        var value = message->Value == null ? null : SchemaHeaders.Prefix(bytes, BytesOf(headers, ValueSchemaHeader), BytesOf(headers, ValueContentHeader));
+        var key = keyBytes.IsEmpty ? null : SchemaHeaders.Prefix(keyBytes, BytesOf(headers, KeySchemaHeader), BytesOf(headers, KeyContentHeader));
         if (value is not null || key is not null) run.ReplaceLast(value, key);
+        if (value is null && !bytes.IsEmpty && !SchemaDecoder.LooksLikeJson(bytes) && !BytesOf(headers, GlobalIdHeader).IsEmpty)
+            run.RejectLast(SchemaHeaders.GlobalId);
     }
 
     private static string? TraceOf(IntPtr headers) =>
         HeaderOf(headers, TraceHeader) is { } parent ? Engine.Outputs.Header.JoinTrace(parent, HeaderOf(headers, TraceStateHeader)) : null;
-
-    // Moves the schema id from its header in front of the bytes, so that a dead letter can be decoded later. JSON needs no schema.
-    private static byte[]? WithSchemaId(IntPtr headers, byte[] header, ReadOnlySpan<byte> bytes)
-    {
-        if (bytes.IsEmpty || SchemaDecoder.LooksLikeJson(bytes)) return null;
-        var id = BytesOf(headers, header);
-        return SchemaId.TryRead(id, out _, out var rest) && rest == id.Length ? [.. id, .. bytes] : null;
-    }
 
     private static string? HeaderOf(IntPtr headers, byte[] header)
     {

@@ -1,4 +1,3 @@
-using System.Text;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Engine.Outputs;
 
@@ -21,6 +20,6 @@ internal readonly record struct RecordHeader(string Name, byte[]? Value)
     }
 
     /// <summary>Returns the headers as a transform reads them, or null if there are none.</summary>
-    public static IReadOnlyList<KeyValuePair<string, string?>>? AsText(IReadOnlyList<RecordHeader> headers) => headers.Count == 0 ? null
-        : [.. headers.Select(header => KeyValuePair.Create(header.Name, header.Value is null ? null : Encoding.UTF8.GetString(header.Value)))];
+    public static IReadOnlyList<KeyValuePair<string, byte[]?>>? AsPairs(IReadOnlyList<RecordHeader> headers) =>
+        headers.Count == 0 ? null : [.. headers.Select(header => KeyValuePair.Create(header.Name, header.Value))];
 }

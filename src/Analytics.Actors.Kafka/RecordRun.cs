@@ -83,7 +83,7 @@ internal sealed class RecordRun
     }
 
     /// <summary>Gives a record its <see cref="Headers"/>, so that a transform can read them.</summary>
-    public void AttachHeaders(int index) => records[index] = records[index] with { Headers = RecordHeader.AsText(Headers![index]) };
+    public void AttachHeaders(int index) => records[index] = records[index] with { Headers = RecordHeader.AsPairs(Headers![index]) };
 
     /// <summary>Applies the headers <c>aa-warm</c> and <c>aa-recomputed</c> to the last record.</summary>
     internal void MarkLast(bool isWarm, bool isRecomputed) => records[^1] = records[^1] with { IsWarm = isWarm, IsRecomputed = isRecomputed };
@@ -94,6 +94,9 @@ internal sealed class RecordRun
         if (value is not null) records[^1] = records[^1] with { Value = value, Encoded = new EncodedValue(records[^1].Value) };
         if (key is not null) records[^1] = records[^1] with { Key = key };
     }
+
+    /// <summary>Makes the last record a dead letter, because its value cannot be decoded.</summary>
+    internal void RejectLast(Rejection reason) => records[^1] = records[^1] with { Encoded = new EncodedValue(records[^1].Value, reason) };
 
     internal void Add(long offset, long timestampMs, ReadOnlySpan<byte> value, bool hasValue, ReadOnlySpan<byte> key, bool hasKey, string? origin,
         string? traceParent) =>

@@ -61,7 +61,7 @@ public sealed class LoadPrediction : SynchronousModule
     private static void WriteKw(Utf8JsonWriter writer, string name, double[] values)
     {
         writer.WriteStartArray(name);
-        foreach (var value in values) writer.WriteNumberValue(Rounded(value));
+        foreach (var value in values) ResultWriting.WriteFraction(writer, Rounded(value));
         writer.WriteEndArray();
     }
 

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 
 namespace Analytics.Actors.Samples;
@@ -7,9 +8,24 @@ internal static class ResultWriting
 {
     public static void WriteNumber(Utf8JsonWriter writer, string name, double? value)
     {
-        if (value is { } number && double.IsFinite(number)) writer.WriteNumber(name, Math.Round(number, 6));
+        writer.WritePropertyName(name);
+        if (value is { } number && double.IsFinite(number)) WriteFraction(writer, number);
+        else writer.WriteNullValue();
+    }
+
+    public static void WriteCount(Utf8JsonWriter writer, string name, long? value)
+    {
+        if (value is { } count) writer.WriteNumber(name, count);
         else writer.WriteNull(name);
     }
 
-    public static void WriteMinutes(Utf8JsonWriter writer, string name, long durationMs) => writer.WriteNumber(name, Math.Round(durationMs / 60_000.0, 2));
+    /// <summary>Writes 11 as 11.0, because a sink infers the type of a column from its first value.</summary>
+    public static void WriteFraction(Utf8JsonWriter writer, double value)
+    {
+        var rounded = Math.Round(value, 6);
+        if (double.IsInteger(rounded)) writer.WriteRawValue(rounded.ToString("F1", CultureInfo.InvariantCulture), skipInputValidation: true);
+        else writer.WriteNumberValue(rounded);
+    }
+
+    public static void WriteMinutes(Utf8JsonWriter writer, string name, long durationMs) => WriteNumber(writer, name, Math.Round(durationMs / 60_000.0, 2));
 }

@@ -50,7 +50,7 @@ public sealed class StationGuidance(GuidanceSettings? settings = null) : Synchro
             ResultWriting.WriteNumber(writer, "score", isFull ? 0 : points);
             ResultWriting.WriteNumber(
                 writer, "shareKnown", isFull ? 1 : reasons.Where(reason => reason.Known).Sum(reason => reason.AtStake) / 100);
-            ResultWriting.WriteNumber(writer, "freeGuns", guns?.Free);
+            ResultWriting.WriteCount(writer, "freeGuns", guns?.Free);
             writer.WriteStartArray("reasons");
             foreach (var reason in reasons)
             {

@@ -100,7 +100,9 @@ internal static class FieldReader
         var counter = sampling?.Kind == SeriesKind.Counter ? numbers : null;
         section.Forbid("scale", counter?.Scale < 0, "must be positive for a counter, because a counter only grows");
         section.Forbid("max", counter?.Max <= 0, "must be positive for a counter, because it is the highest plausible increase per hour");
-        if (given is not null && features.HasFlag(FieldFeatures.Numbers) && given.Kind != JsonValueKind.Number)
+        if (sampling?.Kind == SeriesKind.State)
+            section.Forbid("default", given?.Kind is JsonValueKind.Object or JsonValueKind.Array, "must be a string, a number, true or false");
+        else if (given is not null && features.HasFlag(FieldFeatures.Numbers) && given.Kind != JsonValueKind.Number)
             given.Reject("must be a number");
         section.Forbid("indexOf", !features.HasFlag(FieldFeatures.Computed), "this shape does not support computed fields");
         section.Forbid(

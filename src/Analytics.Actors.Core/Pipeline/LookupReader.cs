@@ -67,7 +67,8 @@ internal static class LookupReader
         if (isTable == section.Has("source")) section.ReportMissing("source", "must have either \"source\", or \"file\" or \"entries\"");
         if (file?.Text("the path of a CSV file", lengthMax: 4096) is not null && !section.Has("entries"))
             file.Reject("has not been loaded. Apply the pipeline with \"analytics config apply\", which adds the file's content as \"entries\"");
-        foreach (var key in (string[])["transform", "unwrap", "start", "startFallback", "warm", "outOfRange", "order", "schemaRegistry"])
+        foreach (var key in (string[])["transform", "unwrap", "start", "startFallback", "warm", "outOfRange", "order", "schemaRegistry",
+            "keyFormat", "headerFormat"])
             section.Forbid(key, isTable, "applies only to a lookup with a \"source\"");
 
         var defaults = new LookupConfiguration(name);

@@ -54,6 +54,9 @@ internal sealed record ModuleConfiguration
     public required string OutputTopic { get; init; }
     public UploadFormat UploadFormat { get; init; }
 
+    /// <summary>The declared columns of the module's rows, or null if the rows have all fields and no schema.</summary>
+    public IReadOnlyList<RowColumn>? Columns { get; init; }
+
     /// <summary>The location of the module's code. Null if the module is built in or is registered by the embedding application.</summary>
     public ModuleCode? Code { get; init; }
 
@@ -122,8 +125,8 @@ internal enum IncompletePolicy { Wait, Call }
 internal enum CoalescePolicy { Every, Latest }
 /// <summary>What defines a batch: one record, an event-time window, or nothing, in which case each result is sent separately.</summary>
 internal enum BatchKind { Record, Window, None }
-/// <summary>The field names of an upload: the current ones, or those of the legacy Python library.</summary>
-internal enum UploadFormat { Current, Legacy }
+/// <summary>The form of an upload: with the current field names, with those of the legacy Python library, or one flat record per result.</summary>
+internal enum UploadFormat { Current, Legacy, Rows }
 
 /// <summary>How the results of a module are collected into batches. Durations are in milliseconds.</summary>
 internal sealed record BatchConfiguration

@@ -78,7 +78,7 @@ internal static class ModuleReader
             Pool = section.Find("pool")?.Text("the name of a pool") ?? "default",
             Batch = ReadBatch(section, span),
             OutputTopic = ReadOutput(section, name),
-            UploadFormat = section.Find("uploadFormat")?.Choice(("current", UploadFormat.Current), ("legacy", UploadFormat.Legacy))
+            UploadFormat = section.Find("uploadFormat")?.Choice(("current", UploadFormat.Current), ("legacy", UploadFormat.Legacy), ("rows", UploadFormat.Rows))
                 ?? UploadFormat.Current,
             Code = ReadCode(section) ?? ShippedCode(name, section),
             Python = section.Find("python")?.Text("an interpreter or a virtual environment that the node allows"),
@@ -89,6 +89,7 @@ internal static class ModuleReader
             UsesNumPy = section.Find("arrays")?.Choice(("lists", false), ("numpy", true)) ?? false,
             HistoryMs = section.Find("history")?.Duration(),
         };
+        module = RowColumns.Read(section, module);
         module = module with { SharesSettings = module is { Settings: not null, Code: not null, Batch.HandlerCode: not null } };
         module = module with { Handler = HandlerOf(module) };
         if (module is { HistoryMs: not null, Batch.HasHandler: true })

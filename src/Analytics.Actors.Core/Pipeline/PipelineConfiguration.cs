@@ -457,6 +457,19 @@ internal sealed record TopicConfiguration
     /// <summary>True if the transform gets the record value as a string.</summary>
     public bool ReadsText => Unwrap is [.., Wrapping.Text];
 
+    /// <summary>True if the records are changes of the rows of a table. The windows then follow those rows.</summary>
+    public bool IsTable => View is null && Views.Count == 0 && OutputOf is null && Unwrap.Any(Wrappings.IsChangeEvent);
+
+    /// <summary>For the device window that keeps the rows of a table, the declaration or lookup that reads the table.</summary>
+    public TopicConfiguration? RowsOf { get; init; }
+
+    /// <summary>True for the device window in which the actor of a row's key keeps the stations of that row.</summary>
+    public bool IsKeyIndex { get; init; }
+
+    public KeyFormat KeyFormat { get; init; }
+
+    public HeaderFormat HeaderFormat { get; init; }
+
     /// <summary>Whether the key, the value or both may use the wire format of the node's schema registry.</summary>
     public RegistryUse Registry { get; init; } = RegistryUse.Both;
 

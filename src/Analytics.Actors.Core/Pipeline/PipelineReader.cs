@@ -94,6 +94,7 @@ internal static class PipelineReader
             Modules = ModuleReader.WithFleet(ArrayFields.AddTo(resolved, topics), fleet),
             Spans = problems.Errors.Count > 0 ? new Dictionary<string, TopicConfiguration>() : PipelineRules.Spans(resolved, topics),
         };
+        if (problems.Errors.Count == 0) RowColumns.RejectReadBack(pipeline, root.Section("modules"));
         if (problems.Errors.Count == 0) ItemRules.RejectCycle(pipeline, declarations);
         return pipeline;
     }

@@ -79,7 +79,7 @@ internal sealed record SeriesSampling(SeriesKind Kind, SeriesAggregate Aggregate
     private static List<string> ReadStates(ConfigurationObject series)
     {
         const string Form = "a list of the states to count, such as [\"Charging\"]";
-        foreach (var key in (string[])["scale", "min", "max", "none", "default"]) series.Forbid(key, true, "does not apply to \"kind\": \"state\"");
+        foreach (var key in (string[])["scale", "min", "max", "none"]) series.Forbid(key, true, "does not apply to \"kind\": \"state\"");
         var value = series.Find("in");
         var entries = value?.List(Form);
         if (value is null) series.ReportMissing("in", $"must be {Form}");

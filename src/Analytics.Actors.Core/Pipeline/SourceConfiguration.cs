@@ -10,6 +10,9 @@ internal sealed record SourceConfiguration(TopicConfiguration Topic, IReadOnlyLi
     /// <summary>True if a transform may read record headers. Consumers copy the headers only in that case.</summary>
     public bool NeedsHeaders { get; } = Readers.Any(reader => reader.Transform is { } text
         && (text.Contains("headers", StringComparison.Ordinal) || text.AsSpan().ContainsAny('@', '*', '$')));
+
+    /// <summary>True if a declaration reads the Kafka topic of its own name, and finds the stations in the records as they are.</summary>
+    public static bool IsPlain(TopicConfiguration topic) => topic is { Transform: null, Lookup: null, View: null } && topic.Name == topic.SourceName;
 }
 
 /// <summary>A table that maps device ids to stations.</summary>

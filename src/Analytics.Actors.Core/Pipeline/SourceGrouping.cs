@@ -15,7 +15,7 @@ internal static class SourceGrouping
         foreach (var group in topics.Values.Concat(lookups.Values.Where(window => window.Source is not null))
             .GroupBy(topic => topic.SourceName).ToList())
         {
-            if (group.ToList() is [{ Transform: null, Lookup: null, View: null } only] && only.Name == group.Key) continue;
+            if (group.ToList() is [var only] && SourceConfiguration.IsPlain(only) && only is { IsTable: false, KeyFormat: KeyFormat.Unstated }) continue;
             var members = group.Select(
                 topic => topic.IsDeviceWindow ? topic : topics[topic.Name] = topic with { IsDerived = true }).ToList();
             // The output topic of a module need not be declared.
@@ -29,6 +29,7 @@ internal static class SourceGrouping
                 .Select((views, index) =>
                     DeviceWindowOf($"{group.Key}#{protocol.Key}{(index == 0 ? "" : index + 1)}", [.. views])).ToList();
             foreach (var window in deviceWindows) windows.Add(window.Name, window);
+            foreach (var window in members.Where(topic => topic.IsTable).SelectMany(TableWindows.Of)) windows.Add(window.Name, window);
             var settings = members[0] with
             {
                 Name = group.Key,
@@ -39,6 +40,8 @@ internal static class SourceGrouping
                 OutOfRange = Shared("outOfRange", topic => topic.OutOfRange),
                 Order = Shared("order", topic => topic.Order),
                 Registry = Shared("schemaRegistry", topic => topic.Registry),
+                KeyFormat = Shared("keyFormat", topic => topic.KeyFormat),
+                HeaderFormat = Shared("headerFormat", topic => topic.HeaderFormat),
             };
             if (settings.Start.Kind == StartKind.Earliest)
             {
@@ -70,7 +73,7 @@ internal static class SourceGrouping
         {
             if (topic.OutputOf is not null)
             {
-                foreach (var key in (string[])["source", "transform", topic.Protocol.Key])
+                foreach (var key in (string[])["source", "transform", "keyFormat", topic.Protocol.Key])
                     section.Forbid(key, true, "does not apply to the output topic of a module");
                 section.Forbid("station", topic.Lookup is not null, "cannot use a lookup in the output topic of a module");
             }

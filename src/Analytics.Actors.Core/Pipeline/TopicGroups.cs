@@ -96,6 +96,7 @@ internal sealed class TopicGroups
     /// <summary>Returns the group whose clock a window uses, or null for the node's time.</summary>
     public TopicGroup? OfWindow(TopicConfiguration window) => window switch
     {
+        { RowsOf: { } reader } => OfWindow(reader),
         { IsDeviceWindow: true, Source: null } => SourcesOfLookup(window).Select(OfSource).FirstOrDefault(),
         { IsDeviceWindow: true } => OfSource(window.SourceName),
         _ => OfInputs([window.Span is null ? window.Name : PipelineRules.ParseSpanName(window.Name).Topic]),

@@ -183,6 +183,8 @@ internal static class TopicReader
         {
             Transform = ReadTransform(section.Find("transform")),
             Unwrap = Wrappings.Read(section),
+            KeyFormat = KeyFormats.Read(section),
+            HeaderFormat = KeyFormats.ReadForHeaders(section),
             Registry = section.Find("schemaRegistry")?.Choice(
                 ("both", RegistryUse.Both), ("value", RegistryUse.Value), ("key", RegistryUse.Key), ("none", RegistryUse.None))
                 ?? defaults.Registry,

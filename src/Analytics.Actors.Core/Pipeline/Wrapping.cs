@@ -9,6 +9,10 @@ internal enum Wrapping
     Connect,
     /// <summary>A Debezium change event with <c>op</c>, <c>before</c> and <c>after</c>.</summary>
     Debezium,
+    /// <summary>A message of Canal, with a list of changed rows in <c>data</c>.</summary>
+    Canal,
+    /// <summary>A message of Maxwell, with one changed row in <c>data</c>.</summary>
+    Maxwell,
     /// <summary>A CloudEvent in structured mode: <c>data</c> or <c>data_base64</c>.</summary>
     CloudEvents,
     /// <summary>JSON that follows the five-byte header of a schema registry.</summary>
@@ -27,12 +31,14 @@ internal static class Wrappings
 {
     private static readonly (string Name, Wrapping Value)[] Names =
     [
-        ("connect", Wrapping.Connect), ("debezium", Wrapping.Debezium), ("cloudevents", Wrapping.CloudEvents),
-        ("json-schema", Wrapping.JsonSchema), ("gzip", Wrapping.Gzip), ("zlib", Wrapping.Zlib),
+        ("connect", Wrapping.Connect), ("debezium", Wrapping.Debezium), ("canal", Wrapping.Canal), ("maxwell", Wrapping.Maxwell),
+        ("cloudevents", Wrapping.CloudEvents), ("json-schema", Wrapping.JsonSchema), ("gzip", Wrapping.Gzip), ("zlib", Wrapping.Zlib),
         ("zstd", Wrapping.Zstd), ("lz4", Wrapping.Lz4), ("snappy", Wrapping.Snappy), ("text", Wrapping.Text),
     ];
 
     public static string NameOf(Wrapping wrapping) => Names.First(name => name.Value == wrapping).Name;
+
+    public static bool IsChangeEvent(Wrapping layer) => layer is Wrapping.Debezium or Wrapping.Canal or Wrapping.Maxwell;
 
     /// <summary>Formats the layers as in the pipeline file: one name, or a list of names.</summary>
     public static string Write(IReadOnlyList<Wrapping> layers) =>

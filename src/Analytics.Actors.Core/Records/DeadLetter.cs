@@ -50,6 +50,12 @@ internal sealed record DeadLetter(
 
     public const string UploadTooLarge = "upload-too-large";
 
+    /// <summary>The node cannot apply a delete.</summary>
+    public const string DeleteFailed = "delete-failed";
+
+    /// <summary>A result does not fit the declared columns of its module.</summary>
+    public const string BadRow = "bad-row";
+
     /// <summary>The reason of a module call that has failed after its retries.</summary>
     public const string CallFailed = "call-failed";
 

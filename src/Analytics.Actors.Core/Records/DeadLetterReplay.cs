@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records.Changes;
 using Analytics.Actors.Core.Records.Timestamps;
 
 namespace Analytics.Actors.Core.Records;
@@ -13,6 +14,8 @@ internal static class DeadLetterReplay
     {
         if (deadLetter.Reason.Code == DeadLetter.HandlerFailed) return FindHandlerObstacle(deadLetter, pipeline);
         if (deadLetter.Reason.Code == DeadLetter.PayloadRefused) return null;
+        if (deadLetter.Reason.Code is DeadLetter.DeleteFailed or UnavailableValues.Code && deadLetter.Form != RejectedForm.Record)
+            return "The dead letter contains a row, but not its change event. Follow the remedy in its detail.";
         if (deadLetter.Form == RejectedForm.Internal || deadLetter.Reason.Code == "bad-replay")
             return $"A dead letter with reason \"{deadLetter.Reason.Code}\" contains no source record. {Purpose(deadLetter.Reason.Code)}";
         if (deadLetter.Reason.Code == RecordTimestamp.NoneCode)
@@ -53,6 +56,7 @@ internal static class DeadLetterReplay
         DeadLetter.UploadTooLarge =>
             "It contains a result that exceeds maxRecordBytes or the max.message.bytes of its topic. "
             + "Return a smaller result or raise the topic's limit, and use analytics recompute --deployed.",
+        DeadLetter.BadRow => "It contains a result that does not fit its columns. Correct the module or the columns, and use analytics recompute --deployed.",
         "bad-envelope" or "bad-replay" =>
             "It contains a record of an internal topic that was written by another application or for another store.",
         _ => "It is informational only.",

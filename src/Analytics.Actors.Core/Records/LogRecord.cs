@@ -15,8 +15,8 @@ internal readonly record struct LogRecord(
     /// <summary>Set if the host has replaced the value, or has failed to decode it.</summary>
     public EncodedValue? Encoded { get; init; }
 
-    /// <summary>The record's headers with their values as text. Null if it has none, or if no transform of its topic reads headers.</summary>
-    public IReadOnlyList<KeyValuePair<string, string?>>? Headers { get; init; }
+    /// <summary>The record's headers. Null if it has none, or if no transform of its topic reads headers.</summary>
+    public IReadOnlyList<KeyValuePair<string, byte[]?>>? Headers { get; init; }
 
     /// <summary>The record is history, by its header <c>aa-warm</c> or by its offset. It updates windows and calls no module.</summary>
     public bool IsWarm { get; init; }

@@ -1,5 +1,7 @@
 using System.Text;
 using System.Text.Unicode;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records.Changes;
 using Analytics.Actors.Core.Transforms;
 using Newtonsoft.Json.Linq;
 
@@ -13,20 +15,36 @@ internal static class RecordDocument
     private static ReadOnlySpan<byte> Prefix => "{\"aa-record\":1,"u8;
 
     /// <summary>Returns <c>{key, headers, timestamp, value}</c>. A key that is a JSON object, list or string is parsed; any other key is text.</summary>
-    public static JObject ForTransform(in LogRecord record, JToken value)
+    /// <param name="record">A result of <see cref="Decode"/>.</param>
+    /// <param name="attributes">The attributes of the value's envelope, or an empty span to omit that field.</param>
+    public static JObject ForTransform(in LogRecord record, JToken value, ReadOnlySpan<byte> attributes = default)
     {
-        var key = record.Key is { } bytes ? Unwrapping.ValueOfConnect(bytes).Span : default;
-        return new JObject
+        var key = (record.Key ?? default).Span;
+        var document = new JObject
         {
-            ["key"] = record.Key is null ? JValue.CreateNull() : (Unwrapping.BeginsJson(key) ? JsonTokens.Parse(key) : null) ?? Encoding.UTF8.GetString(key),
-            ["headers"] = HeadersOf(record), ["timestamp"] = record.TimestampMs, ["value"] = value,
+            ["key"] = record.Key is null ? JValue.CreateNull() : (Unwrapping.BeginsJson(key) ? JsonTokens.Parse(key) : null) ?? BinaryText.Of(key),
+            ["headers"] = HeadersOf(record, static header => BinaryText.Of(header)), ["timestamp"] = record.TimestampMs, ["value"] = value,
+        };
+        if (!attributes.IsEmpty) document["attributes"] = JsonTokens.Parse(attributes);
+        return document;
+    }
+
+    /// <summary>Returns the record with its key and its headers in the declared formats decoded, and without the schema of its key.</summary>
+    public static LogRecord Decode(in LogRecord record, TopicConfiguration source, ConnectEnvelopes connect)
+    {
+        var decoded = record;
+        if (record.Key is { } key) decoded = decoded with { Key = connect.Open(BinaryText.DecodeKey(source.KeyFormat, key) ?? Unreadable(key)) };
+        if (source.HeaderFormat != HeaderFormat.Amqp || record.Headers is null) return decoded;
+        return decoded with
+        {
+            Headers = [.. record.Headers.Select(header => KeyValuePair.Create(header.Key, BinaryText.DecodeAmqp(header.Value) ?? header.Value))],
         };
     }
 
     /// <summary>Returns the memory that the key and the headers take in the result of <see cref="ForTransform"/>.</summary>
     public static long SizeWithoutValue(in LogRecord record)
     {
-        var key = record.Key is { } bytes ? Unwrapping.ValueOfConnect(bytes).Span : default;
+        var key = (record.Key ?? default).Span;
         return TokenSizes.OfText(key.Length) + (Unwrapping.BeginsJson(key) ? TokenSizes.Of(key) : 0)
             + (record.Headers?.Count ?? 0L) * (TokenSizes.FieldBytes + TokenSizes.ScalarBytes);
     }
@@ -40,8 +58,8 @@ internal static class RecordDocument
         return JsonTokens.Serialize(new JObject
         {
             // A dead letter keeps only its first bytes, so the rest of a longer key or header need not be escaped.
-            [Marker] = 1, ["key"] = record.Key is { } key ? Encoding.UTF8.GetString(key.Span[..Math.Min(key.Length, DeadLetter.KeptBytesMax)]) : null,
-            ["headers"] = HeadersOf(record, DeadLetter.KeptBytesMax),
+            [Marker] = 1, ["key"] = record.Key is { } key ? Preserve(key.Span[..Math.Min(key.Length, DeadLetter.KeptBytesMax)]) : null,
+            ["headers"] = HeadersOf(record, static header => Preserve(header), DeadLetter.KeptBytesMax),
             [isText ? "text" : "raw"] = isText ? Encoding.UTF8.GetString(record.Value.Span) : Convert.ToBase64String(record.Value.Span),
         });
     }
@@ -53,24 +71,31 @@ internal static class RecordDocument
             return replayed with { Key = null, Headers = null };
         return replayed with
         {
-            Key = (string?)saved["key"] is { } key ? Encoding.UTF8.GetBytes(key) : default(ReadOnlyMemory<byte>?),
-            Headers = [.. ((JObject)saved["headers"]!).Properties().Select(header => KeyValuePair.Create(header.Name, (string?)header.Value))],
+            Key = Restore(saved["key"]) is { } key ? key : default(ReadOnlyMemory<byte>?),
+            Headers = [.. ((JObject)saved["headers"]!).Properties().Select(header => KeyValuePair.Create(header.Name, Restore(header.Value)))],
             Value = (string?)saved["text"] is { } text ? Encoding.UTF8.GetBytes(text) : Convert.FromBase64String((string)saved["raw"]!),
         };
     }
 
-    private static JObject HeadersOf(in LogRecord record, int lengthMax = int.MaxValue)
+    // The leading NUL keeps a key that lacks its declared format from being read as text.
+    private static ReadOnlyMemory<byte> Unreadable(ReadOnlyMemory<byte> key) => (byte[])[0, .. key.Span];
+
+    private static JToken Preserve(ReadOnlySpan<byte> bytes) =>
+        Utf8.IsValid(bytes) ? Encoding.UTF8.GetString(bytes) : new JObject { ["raw"] = Convert.ToBase64String(bytes) };
+
+    private static byte[]? Restore(JToken? saved) => saved is JObject binary ? Convert.FromBase64String((string)binary["raw"]!)
+        : (string?)saved is { } text ? Encoding.UTF8.GetBytes(text) : null;
+
+    private static JObject HeadersOf(in LogRecord record, Func<byte[], JToken> convert, int lengthMax = int.MaxValue)
     {
         var headers = new JObject();
         foreach (var (name, value) in record.Headers ?? [])
         {
             if (lengthMax < 0) break;
-            headers[Shorten(name)] = value is null ? JValue.CreateNull() : Shorten(value);
+            headers[name[..Math.Min(name.Length, lengthMax)]] = value is null ? JValue.CreateNull() : convert(value[..Math.Min(value.Length, lengthMax)]);
             lengthMax -= name.Length + (value?.Length ?? 0);
         }
 
         return headers;
-
-        string Shorten(string text) => text[..Math.Min(text.Length, lengthMax)];
     }
 }

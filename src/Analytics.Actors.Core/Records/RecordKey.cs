@@ -1,4 +1,6 @@
+using System.Runtime.CompilerServices;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records.Changes;
 using Analytics.Actors.Core.Records.Json;
 
 namespace Analytics.Actors.Core.Records;
@@ -9,6 +11,8 @@ namespace Analytics.Actors.Core.Records;
 /// </summary>
 internal static class RecordKey
 {
+    private static readonly ConditionalWeakTable<TopicConfiguration, TopicConfiguration> Readers = new();
+
     // A plain null in a conditional would be converted to an empty id.
     private static ReadOnlyMemory<byte>? None => null;
 
@@ -18,14 +22,15 @@ internal static class RecordKey
 
     private static ReadOnlyMemory<byte>? ReadRawId(TopicConfiguration topic, ReadOnlyMemory<byte> key)
     {
+        if (BinaryText.IsBinary(key.Span)) return None;
         var first = JsonScanner.At(key.Span, JsonScanner.SkipSpace(key.Span, 0));
         if (first is not ((byte)'{' or (byte)'[' or (byte)'"'))
             return StationIds.ReadText(key.Span, out var text, topic.AllowsZeroId) is null ? text.ToArray() : None;
-        var value = Unwrapping.ValueOfConnect(key);
+        var value = new ConnectEnvelopes().Open(key);
         if (value.Span.StartsWith("{"u8))
         {
             var split = new SplitRecord();
-            RecordSplitter.SplitItem(topic, value, split);
+            RecordSplitter.Split(Readers.GetValue(topic, RecordSplitter.OfItems), value, split);
             return split.Events.Count == 1 ? split.Events[0].Station : None;
         }
 
@@ -43,6 +48,7 @@ internal static class RecordKey
     public static Rejection? FindStation(EnvelopePlan plan, ReadOnlyMemory<byte> key, ReadOnlySpan<byte> item, out ReadOnlyMemory<byte> station)
     {
         station = default;
+        if (BinaryText.IsBinary(key.Span)) return plan.NoId with { Detail = plan.NoId.Detail + BinaryText.Advise(key.Span) };
         if (key.IsEmpty || ReadRawId(plan.Topic, key) is not { } named)
             return key.Span.Trim((byte)'"').SequenceEqual("0"u8) ? plan.NoId with { Detail = $"{plan.NoId.Detail} {StationIds.ZeroAdvice}" } : plan.NoId;
         if (!plan.Topic.Keyed && ContainsValue(item, named.Span))

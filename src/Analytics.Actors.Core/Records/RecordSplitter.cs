@@ -32,7 +32,7 @@ internal static class RecordSplitter
         int itemsMax = int.MaxValue)
     {
         var plan = EnvelopePlan.For(topic);
-        var content = topic.Unwrap.Count == 0 ? new Unwrapping.Content(value) : Unwrapping.Unwrap(topic.Unwrap, value, bytesMax);
+        var content = topic.Unwrap.Count == 0 ? new Unwrapping.Content(value) : Unwrapping.Unwrap(topic.Unwrap, value, bytesMax, into.Connect);
         if (content.Reason is { } reason)
         {
             RejectWhole(plan, value, reason, into);
@@ -49,9 +49,13 @@ internal static class RecordSplitter
     /// <summary>Splits a single item that was taken from a record. The item is treated as a record without an envelope.</summary>
     public static void SplitItem(TopicConfiguration topic, ReadOnlyMemory<byte> item, SplitRecord into)
     {
-        Split(topic with { Envelope = [new EnvelopeForm(EnvelopeKind.Object)], Scope = TopicScope.Station, Unwrap = [] }, item, into);
+        Split(OfItems(topic), item, into);
         for (var i = 0; i < into.Rejected.Count; i++) into.Rejected[i] = into.Rejected[i] with { Form = RejectedForm.Item };
     }
+
+    /// <summary>Returns the configuration that reads one item of a topic as a record.</summary>
+    public static TopicConfiguration OfItems(TopicConfiguration topic) =>
+        topic with { Envelope = [new EnvelopeForm(EnvelopeKind.Object)], Scope = TopicScope.Station, Unwrap = [] };
 
     internal static void RejectWhole(EnvelopePlan plan, ReadOnlyMemory<byte> value, Rejection reason, SplitRecord into)
     {

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Text;
+using Analytics.Actors.Core.Records.Changes;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Times;
@@ -54,7 +55,7 @@ internal sealed class SplitRecord
     private bool isMixed;
 
     /// <summary>True if the record applies to every station. It then stays whole, as the only item of a single event.</summary>
-    public bool IsGlobal { get; private set; }
+    public bool IsGlobal { get; set; }
 
     /// <summary>True if the record is a deletion. Its events, if it has any, name stations and have no items.</summary>
     public bool IsRemoval { get; private set; }
@@ -66,6 +67,9 @@ internal sealed class SplitRecord
     /// <summary>The items of all events, each one JSON value. The items of an event are contiguous and sorted.</summary>
     public List<ReadOnlyMemory<byte>> Items { get; } = [];
     public List<RejectedItem> Rejected { get; } = [];
+
+    /// <summary>The schemas of the records that were split before.</summary>
+    public ConnectEnvelopes Connect => field ??= new ConnectEnvelopes();
 
     public ReadOnlySpan<ReadOnlyMemory<byte>> ItemsOf(in SplitEvent splitEvent) =>
         CollectionsMarshal.AsSpan(Items).Slice(splitEvent.FirstItem, splitEvent.ItemCount);

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text.Json;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Binary;
+using Analytics.Actors.Core.Records.Changes;
 using Analytics.Actors.Core.Records.Json;
 
 namespace Analytics.Actors.Core.Records;
@@ -19,24 +20,31 @@ internal static class Unwrapping
 
     private static readonly SearchValues<byte> IdentifierBytes = SearchValues.Create("_0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"u8);
 
-    private static readonly FieldLocator Connect = new(["schema", "payload"]);
-    private static readonly FieldLocator Debezium = new(["op", "before", "after"]);
     private static readonly FieldLocator CloudEvents = new(["specversion", "data", "data_base64"]);
 
     /// <summary>The result of unwrapping a value.</summary>
     /// <param name="Value">The inner value. Empty if there is none.</param>
     /// <param name="Removes">True if the envelope signals a deletion. The value, if present, identifies what was deleted.</param>
     /// <param name="Reason">Why the value cannot be unwrapped, or null on success.</param>
-    public readonly record struct Content(ReadOnlyMemory<byte> Value, bool Removes = false, Rejection? Reason = null);
+    public readonly record struct Content(ReadOnlyMemory<byte> Value, bool Removes = false, Rejection? Reason = null)
+    {
+        /// <summary>The changed rows, if the value was a change event.</summary>
+        public RowEvent[]? Rows { get; init; }
+
+        /// <summary>The innermost change event or CloudEvent, whose attributes a transform can read. Empty if there is none.</summary>
+        public ReadOnlyMemory<byte> Envelope { get; init; }
+    }
 
     /// <param name="bytesMax">The size limit of the decompressed value, so that a small record cannot exhaust the memory.</param>
-    public static Content Unwrap(IReadOnlyList<Wrapping> layers, ReadOnlyMemory<byte> value, int bytesMax)
+    /// <param name="connect">Remembers the schemas of earlier records.</param>
+    public static Content Unwrap(IReadOnlyList<Wrapping> layers, ReadOnlyMemory<byte> value, int bytesMax, ConnectEnvelopes? connect = null)
     {
         var content = new Content(value);
+        connect ??= new ConnectEnvelopes();
         foreach (var layer in layers)
         {
-            if (!IsWrapped(layer, content.Value)) continue;
-            content = Unwrap(layer, content.Value, bytesMax);
+            if (TryUnwrap(layer, content.Value, bytesMax, connect) is not { } inner) continue;
+            content = inner.Envelope.IsEmpty ? inner with { Envelope = content.Envelope } : inner;
             if (content.Removes || content.Reason is not null) break;
         }
 
@@ -48,10 +56,10 @@ internal static class Unwrapping
     {
         var layers = topic.Unwrap.ToList();
         var inside = Unwrap(layers, value, bytesMax).Value;
-        while (layers.Count < topic.Unwrap.Count + LayersMax && Find(inside) is { } layer)
+        while (layers.Count < topic.Unwrap.Count + LayersMax && Find(inside) is { } layer && !IsRepeat(layer, layers))
         {
             layers.Add(layer);
-            var content = Unwrap(layer, inside, bytesMax);
+            var content = Unwrap([layer], inside, bytesMax);
             inside = content.Value;
             if (content.Removes || content.Reason is not null) break;
         }
@@ -65,65 +73,71 @@ internal static class Unwrapping
     /// <summary>Returns the outermost layer of a value, or null if it has no known layer.</summary>
     public static Wrapping? Find(ReadOnlyMemory<byte> value)
     {
-        foreach (var layer in (Wrapping[])[.. Compression.All, Wrapping.JsonSchema, Wrapping.Connect, Wrapping.Debezium, Wrapping.CloudEvents])
-            if (IsWrapped(layer, value)) return layer;
+        foreach (var method in Compression.All)
+            if (Compression.Matches(method, value.Span)) return method;
+        var connect = new ConnectEnvelopes();
+        foreach (var layer in (Wrapping[])[Wrapping.JsonSchema, Wrapping.Connect, Wrapping.Debezium, Wrapping.Canal, Wrapping.Maxwell, Wrapping.CloudEvents])
+            if (TryUnwrap(layer, value, bytesMax: 0, connect) is not null) return layer;
         return null;
     }
 
-    private static bool IsWrapped(Wrapping layer, ReadOnlyMemory<byte> value)
-    {
-        var bytes = value.Span;
-        Span<JsonSlice> found = stackalloc JsonSlice[3];
-        return layer switch
-        {
-            Wrapping.JsonSchema => HasPrefix(bytes) && BeginsJson(bytes[PrefixLength..]),
-            Wrapping.Connect => bytes.IndexOf("payload"u8) >= 0 && Connect.TryLocate(bytes, found[..2])
-                && found[0].Kind is JsonTokenType.StartObject or JsonTokenType.Null && found[1].IsPresent,
-            Wrapping.Debezium => bytes.IndexOf("\"op\""u8) >= 0 && Debezium.TryLocate(ValueOfConnect(value).Span, found)
-                && found[0].Kind == JsonTokenType.String && (found[1].IsPresent || found[2].IsPresent),
-            Wrapping.CloudEvents => bytes.IndexOf("specversion"u8) >= 0 && CloudEvents.TryLocate(bytes, found) && found[0].Kind == JsonTokenType.String
-                && (found[1].IsPresent || found[2].IsPresent),
-            // The transform reads the bytes as they are.
-            Wrapping.Text => false,
-            _ => Compression.Matches(layer, bytes),
-        };
-    }
+    /// <summary>True if a change event is found again, as in a flattened row, which keeps its marks.</summary>
+    public static bool IsRepeat(Wrapping layer, IReadOnlyList<Wrapping> outer) => Wrappings.IsChangeEvent(layer) && outer.Contains(layer);
 
-    private static Content Unwrap(Wrapping layer, ReadOnlyMemory<byte> value, int bytesMax) => layer switch
+    /// <summary>Returns the fields of an envelope beside its data.</summary>
+    public static byte[] AttributesOf(ReadOnlySpan<byte> envelope) => RowJson.Map(envelope, static (name, value) =>
+        RowJson.TextOf(name) is "data" or "data_base64" or "before" or "after" or "old" ? default : value);
+
+    // Returns null if the value does not have the layer.
+    private static Content? TryUnwrap(Wrapping layer, ReadOnlyMemory<byte> value, int bytesMax, ConnectEnvelopes connect) => layer switch
     {
-        Wrapping.JsonSchema => new Content(value[PrefixLength..]),
-        Wrapping.Connect => ValueOfConnect(value) is var payload && JsonText.IsNull(payload.Span) ? new Content(default, Removes: true) : new Content(payload),
-        Wrapping.Debezium => ValueOfDebezium(ValueOfConnect(value)),
-        Wrapping.CloudEvents => ValueOfEvent(value),
-        _ => Decompress(layer, value, bytesMax),
+        Wrapping.JsonSchema => HasPrefix(value.Span) && BeginsJson(value.Span[PrefixLength..]) ? new Content(value[PrefixLength..]) : null,
+        Wrapping.Connect => TryUnwrapConnect(value, connect),
+        Wrapping.Debezium => TryUnwrapDebezium(value, connect),
+        Wrapping.Canal => BinlogEvents.ReadCanal(value) is { } rows ? ContentOf(rows, value) : null,
+        Wrapping.Maxwell => BinlogEvents.ReadMaxwell(value) is { } rows ? ContentOf(rows, value) : null,
+        Wrapping.CloudEvents => TryUnwrapEvent(value),
+        // The transform reads the bytes as they are.
+        Wrapping.Text => null,
+        _ => Compression.Matches(layer, value.Span) ? Decompress(layer, value, bytesMax) : null,
     };
 
-    /// <summary>Returns the payload of a Kafka Connect envelope, or the value unchanged if it lacks a schema or a payload.</summary>
-    public static ReadOnlyMemory<byte> ValueOfConnect(ReadOnlyMemory<byte> value)
+    private static Content? TryUnwrapConnect(ReadOnlyMemory<byte> value, ConnectEnvelopes connect)
     {
-        Span<JsonSlice> found = stackalloc JsonSlice[2];
-        return Connect.TryLocate(value.Span, found) && found[0].IsPresent && found[1].IsPresent ? found[1].Of(value) : value;
+        if (!connect.TryOpen(value, out var payload)) return null;
+        return JsonText.IsNull(payload.Span) ? new Content(default, Removes: true) : new Content(payload);
     }
 
-    // Create, read and update events yield the new row. A delete event yields the old row. Other events have no row.
-    private static Content ValueOfDebezium(ReadOnlyMemory<byte> value)
+    private static Content? TryUnwrapDebezium(ReadOnlyMemory<byte> value, ConnectEnvelopes connect)
     {
-        Span<JsonSlice> found = stackalloc JsonSlice[3];
-        Debezium.TryLocate(value.Span, found);
-        return found[2].HasValue ? new Content(found[2].Of(value)) : new Content(found[1].HasValue ? found[1].Of(value) : default, Removes: true);
+        var payload = TryUnwrapConnect(value, connect);
+        var change = payload?.Value ?? value;
+        return DebeziumEvents.Read(change, out var isFlattened) is { } rows ? ContentOf(rows, isFlattened ? default : change) : payload;
     }
 
-    private static Content ValueOfEvent(ReadOnlyMemory<byte> value)
+    // The value is the new row, or a list of the new rows. Without one, it is the deleted row.
+    private static Content ContentOf(RowEvent[] rows, ReadOnlyMemory<byte> envelope)
+    {
+        var content = new Content(default) { Rows = rows, Envelope = envelope };
+        if (rows is [{ After.IsEmpty: false } only]) return content with { Value = only.After };
+        if (Array.TrueForAll(rows, row => row.After.IsEmpty)) return content with { Value = rows is [var first, ..] ? first.Before : default, Removes = true };
+        var list = new JsonBuilder().StartList();
+        foreach (var row in rows.Where(row => !row.After.IsEmpty)) list.Value(row.After.Span);
+        return content with { Value = list.EndList().ToArray() };
+    }
+
+    private static Content? TryUnwrapEvent(ReadOnlyMemory<byte> value)
     {
         Span<JsonSlice> found = stackalloc JsonSlice[3];
-        CloudEvents.TryLocate(value.Span, found);
-        if (found[1].HasValue) return new Content(found[1].Of(value));
+        var isEvent = value.Span.IndexOf("specversion"u8) >= 0 && CloudEvents.TryLocate(value.Span, found) && found[0].Kind == JsonTokenType.String;
+        if (!isEvent || !(found[1].IsPresent || found[2].IsPresent)) return null;
+        if (found[1].HasValue) return new Content(found[1].Of(value)) { Envelope = value };
         if (found[2].Kind != JsonTokenType.String)
             return new Content(default, Reason: new Rejection("wrapped", "The CloudEvent has neither data nor data_base64."));
         var reader = new Utf8JsonReader(found[2].Of(value.Span));
         reader.Read();
         return reader.TryGetBytesFromBase64(out var bytes)
-            ? new Content(bytes)
+            ? new Content(bytes) { Envelope = value }
             : new Content(default, Reason: new Rejection("wrapped", "The data_base64 field of the CloudEvent is not valid Base64."));
     }
 
@@ -151,8 +165,8 @@ internal static class Unwrapping
         if (IsJavaText(value))
             return "The value looks like the output of Java's toString, in which strings and numbers are ambiguous. Configure the producer to write JSON.";
         return (HasPrefix(value) && !BeginsJson(value[PrefixLength..])) || (value.Length > GuidPrefixLength && value[0] == 1)
-            ? "The value looks like Avro or Protobuf in the schema registry wire format. To read Avro, set kafka.schemaRegistry in the node configuration "
-                + "and replay this dead letter."
+            ? "The value looks like Avro or Protobuf in the schema registry wire format. The node decodes it if kafka.schemaRegistry is set, "
+                + "the topic's \"schemaRegistry\" includes the value, and the id has four bytes. The default id of Apicurio Registry 2 has eight."
             : null;
     }
 
@@ -172,6 +186,8 @@ internal static class Unwrapping
         Wrapping.JsonSchema => "JSON with a schema registry prefix",
         Wrapping.Connect => "a Kafka Connect JsonConverter envelope (schema, payload)",
         Wrapping.Debezium => "a Debezium change event (op, before, after)",
+        Wrapping.Canal => "a message of Canal",
+        Wrapping.Maxwell => "a message of Maxwell",
         _ => "a CloudEvent in structured mode",
     };
 }

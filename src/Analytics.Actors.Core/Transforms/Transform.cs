@@ -52,7 +52,7 @@ internal sealed partial class Transform
     public static void Check(string text)
     {
         var fields = ExpressionTree.FieldsOf(new Transform(text).Parse(spellsOperators: false));
-        var index = fields.FindIndex(field => field is { IsOfRoot: true, Name: not ("key" or "headers" or "timestamp" or "value") });
+        var index = fields.FindIndex(field => field is { IsOfRoot: true, Name: not ("key" or "headers" or "timestamp" or "value" or "attributes") });
         if (index < 0) return;
 
         var name = fields[index].Name;
@@ -62,7 +62,7 @@ internal sealed partial class Transform
         var advice = name is "true" or "false" or "null" ? $"Write a literal in backticks, as `{name}`"
             : $"Write a string in single quotes, as '{name}', and a field of the value as value.{place?.Value ?? name}";
         throw new TransformException(
-            $"error at position {(place?.Index ?? 0) + 1}: a record has no field \"{name}\", only key, headers, timestamp and value. {advice}");
+            $"error at position {(place?.Index ?? 0) + 1}: a record has no field \"{name}\", only key, headers, timestamp, value and attributes. {advice}");
     }
 
     /// <param name="recordBytes">The size of the record, which determines the work limit.</param>

@@ -236,6 +236,10 @@ internal abstract class TopicWindow : INamed
     /// </summary>
     internal void Retire() => MarkChanged();
 
+    /// <summary>Takes an item out of a sampled grid or of event-time windows. Returns false if it may still count there.</summary>
+    /// <param name="recordMs">The timestamp of the item's record.</param>
+    internal virtual bool TryRetract(ReadOnlyMemory<byte> item, long recordMs, long nowMs) => false;
+
     /// <summary>Clamps future processing times to the current time, after the clock was set back.</summary>
     internal virtual void LimitTimers(long nowMs)
     {

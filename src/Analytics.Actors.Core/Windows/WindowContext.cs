@@ -7,6 +7,7 @@ using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows.Grids;
 using Analytics.Actors.Core.Windows.Items;
 using Analytics.Actors.Core.Windows.Samples;
+using Analytics.Actors.Core.Windows.Tables;
 using Analytics.Actors.Core.Windows.Validation;
 using Analytics.Actors.Core.Windows.Values;
 
@@ -48,6 +49,9 @@ internal sealed class WindowContext(
     /// <summary>The context for the entries within one span. It applies only to the context of an event-time window.</summary>
     public WindowContext SpanEntries =>
         spanEntries ??= new WindowContext(OfSpan(topic), clock, aheadMaxMs, pool, Writer, groupClock) { Cursor = Cursor };
+
+    /// <summary>For a table, the rows that a station keeps.</summary>
+    public RowRetention Retention => retention ??= RowRetention.Of(this);
 
     /// <summary>The modules that a record of the topic triggers, directly or through the outputs of other modules.</summary>
     public ExecutionPlan ExecutionPlan { get; init; } = ExecutionPlan.None;
@@ -113,6 +117,8 @@ internal sealed class WindowContext(
         Span = null, IsSpanContent = true, Pad = false, Window = EntriesOfSpanMax,
         Mode = topic.Shape == ShapeKind.Devices ? UpdateMode.Device : UpdateMode.Append,
     };
+
+    private RowRetention? retention;
 
     private const int EntriesOfSpanMax = 1_000_000;
 

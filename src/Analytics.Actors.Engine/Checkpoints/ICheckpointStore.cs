@@ -163,6 +163,7 @@ internal sealed record DedupState(TopicPartition Log, string Source, EventOffset
 /// <summary>
 /// A record that waits in the outbox. Its topic and partition are already fixed, and sequence numbers are contiguous per shard, topic and partition.
 /// </summary>
+/// <param name="Value">Empty for a tombstone.</param>
 /// <param name="Headers">Header names and their values, which are sent as UTF-8.</param>
 internal sealed record OutboxEntry(
     TopicPartition Destination, long Sequence, byte[]? Key, byte[] Value,

@@ -29,6 +29,12 @@ internal static class Header
     /// <summary>Identifies a recomputed single result without an event-time window.</summary>
     public const string ResultId = "aa-result-id";
 
+    /// <summary>Marks a row, and holds what its value lacks of a single result.</summary>
+    public const string Row = "aa-row";
+
+    /// <summary>The value of <see cref="Row"/> in the tombstone of a row.</summary>
+    public const string DeletedRow = "deleted";
+
     /// <summary>The W3C trace context. An outbox entry may have the contexts of several records, but the produced record has only one.</summary>
     public const string TraceParent = "traceparent";
 

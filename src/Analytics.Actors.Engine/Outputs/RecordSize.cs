@@ -47,5 +47,8 @@ internal static class RecordSize
     /// <summary>Returns the bytes that one more header adds.</summary>
     public static int OfHeader(string name, int valueBytes) => HeaderLengthBytes + name.Length + valueBytes;
 
+    /// <summary>Returns the bytes that the header of a row adds, or 0 for null.</summary>
+    public static int OfRowHeader(string? value) => value is null ? 0 : OfHeader(Header.Row, Utf8Bytes(value));
+
     private static int Utf8Bytes(string? text) => text is null ? 0 : Encoding.UTF8.GetByteCount(text);
 }

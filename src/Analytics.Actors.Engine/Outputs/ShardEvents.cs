@@ -15,6 +15,9 @@ internal sealed record EventApplied(ShardId Shard, string Station, SourcePartiti
 /// <summary>A tombstone was ignored because its key identifies no station.</summary>
 internal sealed record TombstoneIgnored(ShardId Shard, SourcePartition Source, EventOffset Place) : ShardEvent(Shard);
 
+/// <summary>A row of a table has left a station's window.</summary>
+internal sealed record RowRemoved(ShardId Shard, string Station, string Topic) : ShardEvent(Shard);
+
 /// <summary>A record was skipped, because the transform of a declaration selects nothing in it, or because no view needs it.</summary>
 internal sealed record RecordFiltered(ShardId Shard, string Topic) : ShardEvent(Shard);
 
@@ -192,7 +195,14 @@ internal sealed record ViewItemDiverted(
     : ShardEvent(Shard);
 
 /// <summary>An upload or a single result was added to the outbox.</summary>
-internal sealed record Uploaded(ShardId Shard, string Topic, string Key, ReadOnlyMemory<byte> Value, BatchRevision? Revision = null) : ShardEvent(Shard);
+internal sealed record Uploaded(ShardId Shard, string Topic, string Key, ReadOnlyMemory<byte> Value, BatchRevision? Revision = null) : ShardEvent(Shard)
+{
+    /// <summary>The header <see cref="Header.Row"/> if the value is a row.</summary>
+    public string? RowHeader { get; init; }
+
+    /// <summary>The value, or the single result that a row stands for.</summary>
+    public ReadOnlyMemory<byte> Standard => ResultRows.ToSingle(Value, RowHeader);
+}
 
 /// <summary>Records of a partition were applied after related records with a later timestamp.</summary>
 internal sealed record RecordsOutOfOrder(ShardId Shard, TopicPartition Partition, int Count) : ShardEvent(Shard);

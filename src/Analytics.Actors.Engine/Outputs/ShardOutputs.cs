@@ -131,18 +131,41 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     /// <param name="resultId">Set for a recomputed single result.</param>
     public Origin? Upload(
         string topic, string key, byte[] value, string batchId, UploadVersion version, long nowMs, TraceParents traces = default,
-        BatchRevision? revision = null, string? resultId = null)
+        BatchRevision? revision = null, string? resultId = null, string? rowHeader = null)
     {
-        if (FindExcess(topic, RecordSize.Of(value.Length, key, resultId ?? batchId, version.Module, traces.Newest is not null)) is { } excess)
+        var size = RecordSize.Of(value.Length + RecordSize.OfRowHeader(rowHeader), key, resultId ?? batchId, version.Module, traces.Newest is not null);
+        if (FindExcess(topic, size) is { } excess)
         {
             var reason = new Rejection(DeadLetter.UploadTooLarge, $"The upload {excess}.");
             Reject(DeadLetter.Of(new SourcePartition(topic, 0, 0), -1, 0, revision is null ? key : "", reason, value, nowMs));
             return null;
         }
 
-        var origin = Add(topic, key, value, batchId, nowMs, traces, version, revision, resultId);
-        Raise(new Uploaded(shard, topic, key, value, revision));
+        var origin = Add(topic, key, value, batchId, nowMs, traces, version, revision, resultId, rowHeader);
+        Raise(new Uploaded(shard, topic, key, value, revision) { RowHeader = rowHeader });
         return origin;
+    }
+
+    /// <summary>Adds a single result to the outbox, in the module's format. Returns null if it has become a dead letter.</summary>
+    /// <param name="windowId">Empty unless the result belongs to an event-time window.</param>
+    public Origin? UploadSingle(
+        ModuleConfiguration module, string station, byte[] single, string windowId, UploadVersion version, long nowMs, TraceParents traces = default,
+        string? resultId = null)
+    {
+        var topic = module.OutputTopic;
+        if (module.UploadFormat != UploadFormat.Rows) return Upload(topic, station, single, windowId, version, nowMs, traces, resultId: resultId);
+        if (ResultRows.From(module, single, settings.Pipeline.TimeZone, out var problem) is { } row)
+            return Upload(topic, station, row.Value, windowId, version, nowMs, traces, resultId: resultId, rowHeader: row.Header);
+        var reason = new Rejection(DeadLetter.BadRow, $"{problem}. Correct the module {module.Name} or its \"columns\".");
+        Reject(DeadLetter.Of(new SourcePartition(topic, 0, 0), -1, 0, station, reason, single, nowMs));
+        return null;
+    }
+
+    /// <summary>Adds the tombstones that delete the rows of a station from compacted topics and from the tables of sinks.</summary>
+    public void DeleteRows(string station, long nowMs)
+    {
+        foreach (var module in settings.Pipeline.Modules.Values.Where(module => module is { Enabled: true, UploadFormat: UploadFormat.Rows }))
+            Add(module.OutputTopic, station, [], "", nowMs, default, rowHeader: Header.DeletedRow);
     }
 
     /// <summary>Returns null if a record may fit into the topic. Otherwise describes its size and the limit, as the rest of a sentence.</summary>
@@ -297,7 +320,7 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
 
     private Origin Add(
         string topic, string key, byte[] value, string batchId, long nowMs, TraceParents traces, UploadVersion? version = null,
-        BatchRevision? revision = null, string? resultId = null)
+        BatchRevision? revision = null, string? resultId = null, string? rowHeader = null)
     {
         var keyBytes = System.Text.Encoding.UTF8.GetBytes(key);
         var partitions = settings.PartitionsOf(topic);
@@ -314,6 +337,7 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
         };
         if (resultId is not null || revision is { IsRecomputed: true }) headers = [.. headers, new(Header.Recomputed, "true")];
         if (resultId is not null && batchId.Length == 0) headers = [.. headers, new(Header.ResultId, resultId)];
+        if (rowHeader is not null) headers = [.. headers, new(Header.Row, rowHeader)];
         if (traces.Newest is not null) headers = [.. headers, .. traces.All.Select(trace => KeyValuePair.Create(Header.TraceParent, trace))];
         Outbox.Add(new OutboxEntry(destination, origin.Sequence, keyBytes, value, headers, nowMs));
         return origin;

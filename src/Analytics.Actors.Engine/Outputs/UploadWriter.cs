@@ -25,7 +25,7 @@ internal static class UploadWriter
         bool isReprocessed = false, bool? isComplete = null)
     {
         using var json = new PooledBuffer();
-        json.Add("{\"batch_id\":"u8).AddString(batchId).Add(",\"module\":"u8).AddString(module).Add(",\"timestamp\":"u8).AddNumber(nowMs / 1000.0)
+        json.Add("{\"batch_id\":"u8).AddString(batchId).Add(",\"module\":"u8).AddString(module).Add(",\"timestamp\":"u8).AddSeconds(nowMs)
             .Add(format == UploadFormat.Legacy ? ",\"results\":["u8 : ",\"stations\":["u8);
         for (var index = 0; index < results.Count; index++) WriteItem(results[index].Key, results[index].Value, json.Separate(index));
         json.Add(format == UploadFormat.Legacy ? "],\"stations_count\":"u8 : "],\"station_count\":"u8).AddNumber(results.Count)
@@ -49,7 +49,7 @@ internal static class UploadWriter
         if (span is { } window) ModuleInput.Write(window, json.Add(",\"window\":"u8));
         else if (recomputedRevision is { } revision) json.Add(",\"revision\":"u8).AddNumber(revision);
         if (recomputedRevision is not null) json.Add(",\"recomputed\":true"u8);
-        return Write(provenance, json.Add(",\"timestamp\":"u8).AddNumber(nowMs / 1000.0)).Add("}"u8).ToArray();
+        return Write(provenance, json.Add(",\"timestamp\":"u8).AddSeconds(nowMs)).Add("}"u8).ToArray();
     }
 
     /// <summary>
@@ -79,7 +79,7 @@ internal static class UploadWriter
         if (provenance.PipelineVersion is { } number) json.AddNumber(number);
         else json.Add("null"u8);
         json.Add(",\"record_timestamp\":"u8);
-        return provenance.RecordMs > 0 ? json.AddNumber(provenance.RecordMs / 1000.0) : json.Add("null"u8);
+        return provenance.RecordMs > 0 ? json.AddSeconds(provenance.RecordMs) : json.Add("null"u8);
     }
 
     // Writes forecast_start (s) if a result is a forecast, and forecast_starts if the results have several starts.

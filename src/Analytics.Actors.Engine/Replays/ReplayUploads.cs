@@ -79,8 +79,8 @@ internal sealed class ReplayUploads(ModuleConfiguration module, ShardOutputs out
         var provenance = ProvenanceOf([call], deadLetter.RecordTimestampMs);
         var value = UploadWriter.Single(deadLetter.Station, module.Name, call.Outcome.Json, call.Span, provenance, call.TimeMs, revision);
         var id = deadLetter.Id!.Value;
-        outputs.Upload(
-            module.OutputTopic, deadLetter.Station, value, deadLetter.Call!.Batch, UploadVersion.Of(provenance), nowMs,
+        outputs.UploadSingle(
+            module, deadLetter.Station, value, deadLetter.Call!.Batch, UploadVersion.Of(provenance), nowMs,
             resultId: $"replay.{id.Shard}.{id.Number}");
     }
 

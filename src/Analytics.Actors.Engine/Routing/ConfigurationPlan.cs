@@ -162,8 +162,9 @@ internal sealed record ConfigurationPlan(
             refused.Add(new(what, written.Of("scope"),
                 "station windows and global windows are incompatible. Remove the topic, apply the pipeline, and then declare the topic again"));
         if (before.Keyed != after.Keyed) refused.Add(new(what, written.Of("keyed"), RoutingRules.KeyedChangeAdvice));
-        if (DescribeFormat(before) != DescribeFormat(after) || before.Registry != after.Registry)
-            changes.Add(new(what, written.Of("envelope", "station", "unwrap", "schemaRegistry"),
+        if (DescribeFormat(before) != DescribeFormat(after)
+            || (before.Registry, before.KeyFormat, before.HeaderFormat) != (after.Registry, after.KeyFormat, after.HeaderFormat))
+            changes.Add(new(what, written.Of("envelope", "station", "unwrap", "schemaRegistry", "keyFormat", "headerFormat"),
                 "the new record format takes effect at a specific offset in each partition"));
         if ((before.SourceName, before.Transform, before.Entries?.Rule, before.View?.Name, before.Lookup?.Name)
             != (after.SourceName, after.Transform, after.Entries?.Rule, after.View?.Name, after.Lookup?.Name))

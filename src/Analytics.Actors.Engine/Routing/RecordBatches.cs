@@ -7,6 +7,7 @@ using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
+using Analytics.Actors.Core.Windows.Tables;
 
 namespace Analytics.Actors.Engine.Routing;
 
@@ -196,8 +197,9 @@ internal sealed class TopicBatches
             long? newest = null;
             if (topic.time is not null)
             {
-                foreach (var item in items)
+                foreach (var change in items)
                 {
+                    var item = RowChanges.FirstOf(change);
                     if (topic.time.First(item.Span) is { HasValue: true } found
                         && EventTime.TryRead(found.Of(item.Span), topic.clock, out var itemMs)
                         && !(newest > itemMs)) newest = itemMs;

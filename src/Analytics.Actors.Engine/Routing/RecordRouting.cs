@@ -7,6 +7,8 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Records.Timestamps;
+using Analytics.Actors.Core.Windows.Tables;
+using Analytics.Actors.Engine.Routing.Tables;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Engine.Routing;
@@ -61,7 +63,7 @@ internal sealed class RecordRouting
         foreach (var topic in settings.Pipeline.Topics.Values.Where(topic => !topic.IsDerived))
             routes[topic.Name] = new Routes(topic, new TopicBatches([topic], settings), FastReaderOf(topic));
         foreach (var (name, source) in settings.Pipeline.Sources)
-            splitters[name] = new SourceSplitter(source, settings.RecordBytesMax, settings.TransformMemory);
+            splitters[name] = new SourceSplitter(source, settings.RecordBytesMax, settings.TransformMemory, keepsRows: !settings.Pipeline.PrecedesUpgrade);
     }
 
     public int ShardCount => settings.ShardCount;
@@ -136,6 +138,9 @@ internal sealed class RecordRouting
         {
             if (topic.Plain is { } item && TryRouteFast(source, item, into.Events)) return;
             RecordSplitter.Split(topic.Topic, record.Value, split, settings.RecordBytesMax, record.Key ?? default);
+            // A replay with the right "keyFormat" needs the key.
+            if (split is { Events: [], Rejected: [{ Reason.Code: "no-id" } first, ..] } && BinaryText.IsBinary((record.Key ?? default).Span))
+                RecordSplitter.RejectWhole(EnvelopePlan.For(topic.Topic), RecordDocument.ForDeadLetter(record), first.Reason, split);
             RouteSplit(source, topic, into);
         }
         else
@@ -196,7 +201,8 @@ internal sealed class RecordRouting
 
         if (!from.Item)
         {
-            RecordSplitter.Split(topic.Topic, value, split, settings.RecordBytesMax);
+            RecordSplitter.Split(topic.Topic, RecordDocument.FromDeadLetter(source.Record).Value, split, settings.RecordBytesMax);
+            if (split is { Events: [], Rejected: [{ Form: RejectedForm.Record } whole] }) split.Rejected[0] = whole with { Bytes = value };
         }
         else
         {
@@ -285,7 +291,9 @@ internal sealed class RecordRouting
         }
 
         sortKeys.Clear();
-        if (split.Events.Count == 0 && RecordKey.Station(topic, source.Record.Key ?? default) is { } named) split.Add(0, named, default);
+        var key = source.Record.Key ?? default;
+        var rowRemoval = split.Events.Count == 0 ? Tombstones.RowRemovalOf(key) : null;
+        if (split.Events.Count == 0 && RecordKey.Station(topic, key) is { } named) split.Add(0, named, default);
         foreach (ref readonly var splitEvent in CollectionsMarshal.AsSpan(split.Events))
         {
             AddSortKey(Murmur2.Partition(splitEvent.Station.Span, settings.ShardCount));
@@ -293,10 +301,18 @@ internal sealed class RecordRouting
             removal.Station = splitEvent.Station;
             removal.Index = splitEvent.Index;
             removal.Ordinal = splitEvent.Ordinal;
-            removal.Removes = true;
+            removal.Removes = rowRemoval is null;
+            if (rowRemoval is null) continue;
+            into.Items.Add(rowRemoval);
+            removal.Items = into.Items.Since(into.Items.Count - 1);
+            removal.ItemTopics = [topic.Name];
         }
 
-        if (split.Events.Count == 0)
+        if (split.Events.Count == 0 && Tombstones.ExplainNoStation(key) is { } reason)
+        {
+            AddRejected(source, new RejectedItem(0, reason, key), into);
+        }
+        else if (split.Events.Count == 0)
         {
             AddSortKey(ShardOfRejected(source.Record.Partition));
             into.Events.Add().Removes = true;
@@ -328,7 +344,7 @@ internal sealed class RecordRouting
         if (split.Events.Count == 0 && split.Rejected.Count == 0) return;
         sortKeys.Clear();
         var firstEvent = into.Events.Events.Count;
-        var batches = split.Events.Count > 0 && !source.Record.IsWarm ? topic?.Begin(source.Record, source.Incarnation, into) : null;
+        var announced = split.Events.Count > 0 && !source.Record.IsWarm ? topic?.Begin(source.Record, source.Incarnation, into) : null;
 
         // Station events and rejections are both ordered by index. Merging them gives each shard ascending event offsets.
         var rejections = split.Rejected;
@@ -340,6 +356,7 @@ internal sealed class RecordRouting
                 AddRejected(source, rejections[nextRejection], into.Events);
             }
 
+            var batches = splitter is not null && RowChanges.AreSilent(split.ItemsOf(splitEvent)) ? null : announced;
             var bytes = 0L;
             foreach (ref readonly var item in split.ItemsOf(splitEvent)) bytes += item.Length;
             if (bytes > settings.RecordBytesMax - EnvelopeBytes)
@@ -367,7 +384,7 @@ internal sealed class RecordRouting
         }
 
         for (; nextRejection < rejections.Count; nextRejection++) AddRejected(source, rejections[nextRejection], into.Events);
-        Group(source, batches, firstEvent, into.Events);
+        Group(source, announced, firstEvent, into.Events);
     }
 
     // Emits one record per shard, with the shard's station events in their original order.
@@ -427,6 +444,7 @@ internal sealed class RecordRouting
     private void AddRejected(in Source source, RejectedItem rejected, RoutedEvents into)
     {
         AddSortKey(source.DeadLetterShard?.Value ?? ShardOfRejected(source.Record.Partition));
+        if (rejected.Form == RejectedForm.Item) rejected = rejected with { Bytes = RowChanges.FirstOf(rejected.Bytes) };
         var kept = rejected.Bytes.Length <= DeadLetter.KeptBytesMax ? rejected.Bytes : rejected.Bytes[..DeadLetter.KeptBytesMax];
         ref var routedEvent = ref into.Events.Add();
         routedEvent.Station = rejected.Station;

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Unicode;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Records.Changes;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Records.Lenient;
 using Analytics.Actors.Core.Transforms;
@@ -27,6 +28,8 @@ internal sealed class RecordTransforms(IReadOnlyList<TopicConfiguration> readers
         [.. readers.Select(reader => reader.Transform is { } text ? new Transform(reader.Protocol.CurrentTransformOf(text), memory) : null)];
     private readonly int unwrappedBytesMax = Math.Min(recordBytesMax, Transform.ExpandedBytesMax);
 
+    private readonly bool readsAttributes = readers.Any(reader => reader.Transform?.Contains("attributes", StringComparison.Ordinal) == true);
+
     // The document of the last value that was parsed. Most readers of a source unwrap the same value.
     private (ReadOnlyMemory<byte> Value, bool IsText, JObject Document, long Bytes)? parsed;
 
@@ -45,28 +48,50 @@ internal sealed class RecordTransforms(IReadOnlyList<TopicConfiguration> readers
     }
 
     /// <summary>Unwraps a value. A small compressed value takes no shared memory unless it turns out to be large.</summary>
-    public Unwrapping.Content Unwrap(TopicConfiguration reader, ReadOnlyMemory<byte> value)
+    public Unwrapping.Content Unwrap(TopicConfiguration reader, ReadOnlyMemory<byte> value, ConnectEnvelopes connect)
     {
         var bytesMax = Math.Min(unwrappedBytesMax, SmallValueBytes);
-        var content = Unwrapping.Unwrap(reader.Unwrap, value, bytesMax);
+        var content = Unwrapping.Unwrap(reader.Unwrap, value, bytesMax, connect);
         while (content.Reason is not null && bytesMax < unwrappedBytesMax)
         {
             bytesMax = Math.Min(unwrappedBytesMax, 8 * bytesMax);
             ForgetDocument();
             if (!memory.TryRequire((long)BufferFactor * bytesMax)) return new Unwrapping.Content(default, Reason: NeedsTooMuchMemory);
-            content = Unwrapping.Unwrap(reader.Unwrap, value, bytesMax);
+            content = Unwrapping.Unwrap(reader.Unwrap, value, bytesMax, connect);
         }
 
         return content.Reason is { Code: "too-large" } && bytesMax < recordBytesMax ? content with { Reason = TooLong } : content;
     }
 
-    /// <exception cref="TransformException">The evaluation has failed or has exceeded a limit.</exception>
-    public Result Apply(int index, in LogRecord record, ReadOnlyMemory<byte> value)
+    /// <summary>
+    /// True if a condition or a filter of the reader's transform rejects a record without a value. Null is no such verdict, because every path into the
+    /// missing value gives null.
+    /// </summary>
+    public bool SkipsWithoutValue(int index, in LogRecord record)
     {
+        if (transforms[index] is not { } transform) return false;
+        ForgetDocument();
+        var bytes = RecordDocument.SizeWithoutValue(record);
+        if (!memory.TryRequire(bytes)) return false;
+        try
+        {
+            var result = transform.Evaluate(RecordDocument.ForTransform(record, JValue.CreateNull()), record.Key?.Length ?? 0, resultBytes + bytes);
+            return result is JValue { Value: false } or JArray { Count: 0 };
+        }
+        catch (TransformException)
+        {
+            return false;
+        }
+    }
+
+    /// <exception cref="TransformException">The evaluation has failed or has exceeded a limit.</exception>
+    public Result Apply(int index, in LogRecord record, in Unwrapping.Content content)
+    {
+        var value = content.Value;
         var reader = readers[index];
         if (value.Length > Transform.ValueBytesMax) return new Result(default, Reason: TooLong);
         var isParsed = parsed is { } last && last.Value.Equals(value) && last.IsText == reader.ReadsText;
-        if (!isParsed && (reader.ReadsText ? ReadText(record, value) : Parse(reader, record, value)) is { } reason)
+        if (!isParsed && (reader.ReadsText ? ReadText(record, value) : Parse(reader, record, content)) is { } reason)
             return new Result(default, Reason: reason);
 
         var (_, _, document, documentBytes) = parsed!.Value;
@@ -125,18 +150,20 @@ internal sealed class RecordTransforms(IReadOnlyList<TopicConfiguration> readers
         return null;
     }
 
-    private Rejection? Parse(TopicConfiguration reader, in LogRecord record, ReadOnlyMemory<byte> value)
+    private Rejection? Parse(TopicConfiguration reader, in LogRecord record, in Unwrapping.Content content)
     {
         ForgetDocument();
+        var value = content.Value;
+        var attributes = readsAttributes && !content.Envelope.IsEmpty ? Unwrapping.AttributesOf(content.Envelope.Span) : [];
         var json = value.Span.StartsWith("\uFEFF"u8) ? value[3..] : value;
-        var otherBytes = RecordDocument.SizeWithoutValue(record);
+        var otherBytes = RecordDocument.SizeWithoutValue(record) + TokenSizes.Of(attributes);
         for (var isRepaired = false; ; isRepaired = true)
         {
             var bytes = otherBytes + TokenSizes.Of(json.Span);
             if (!memory.TryRequire(bytes)) return NeedsTooMuchMemory;
             if (JsonTokens.Parse(json.Span) is { } token)
             {
-                parsed = (value, false, RecordDocument.ForTransform(record, token), bytes);
+                parsed = (value, false, RecordDocument.ForTransform(record, token, attributes), bytes);
                 return null;
             }
 

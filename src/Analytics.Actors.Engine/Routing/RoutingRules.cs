@@ -13,7 +13,7 @@ internal static class RoutingRules
     public static IReadOnlyList<RoutingRule> Of(PipelineConfiguration pipeline, int maxRecordBytes)
     {
         List<RoutingRule> rules = [SizeLimit(maxRecordBytes)];
-        foreach (var topic in pipeline.Topics.Values.Concat(pipeline.DeviceWindows.Values)
+        foreach (var topic in pipeline.Topics.Values.Concat(pipeline.DeviceWindows.Values.Where(window => window.RowsOf is null))
             .OrderBy(topic => topic.Name, StringComparer.Ordinal))
         {
             var envelope = string.Join(
@@ -23,15 +23,18 @@ internal static class RoutingRules
             var idCase = topic.IdCase == IdCase.Sensitive ? "" : $"; ids {topic.IdCase}";
             var zeroId = topic.AllowsZeroId ? "; id 0 allowed" : "";
             var registry = topic.Registry == RegistryUse.Both ? "" : $"; registry {topic.Registry}";
+            var formats = topic is { KeyFormat: KeyFormat.Unstated, HeaderFormat: HeaderFormat.Text }
+                ? "" : $"; key {topic.KeyFormat}; headers {topic.HeaderFormat}";
             // The order of a source's readers determines the indexes of their items.
-            var derived = !pipeline.Sources.TryGetValue(topic.SourceName, out var source) ? ""
+            var source = pipeline.Sources.GetValueOrDefault(topic.SourceName);
+            var derived = source is null || (source.Readers is [var only] && SourceConfiguration.IsPlain(only)) ? ""
                 : $"; source {topic.SourceName} of {string.Join(", ", source.Readers.Select(reader => reader.Name))}; transform {topic.Transform}; "
                     + $"{topic.Protocol.Key} {topic.View?.Name}; lookup {topic.Lookup?.Name}; "
                     + $"keyed {source.Topic.Keyed}; registry {source.Topic.Registry}"
                     + (topic.Entries is null ? "" : $"; format {topic.Entries.Rule}");
             rules.Add(new($"topic {topic.Name}",
                 $"envelope {envelope}; station {string.Join(" or ", topic.StationPaths)}; scope {topic.Scope}; keyed {topic.Keyed}{unwrap}{idCase}{registry}"
-                + zeroId + derived));
+                + zeroId + formats + derived));
         }
 
         foreach (var module in pipeline.Modules.Values.OrderBy(module => module.Name, StringComparer.Ordinal))

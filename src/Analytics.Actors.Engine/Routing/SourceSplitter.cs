@@ -3,9 +3,11 @@ using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Records.Changes;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Transforms;
 using Analytics.Actors.Core.Windows.Devices;
+using Analytics.Actors.Engine.Routing.Tables;
 
 namespace Analytics.Actors.Engine.Routing;
 
@@ -13,7 +15,9 @@ namespace Analytics.Actors.Engine.Routing;
 /// Splits the records of one Kafka topic for all of its derived readers. The items of all readers are grouped by the station or device that
 /// they go to, so one record gives one event per station. A failure affects only its own reader. Not thread-safe.
 /// </summary>
-internal sealed class SourceSplitter(SourceConfiguration source, int recordBytesMax, ITransformMemory? sharedMemory = null)
+/// <param name="keepsRows">See <see cref="TableSplitter"/>.</param>
+internal sealed class SourceSplitter(SourceConfiguration source, int recordBytesMax, ITransformMemory? sharedMemory = null, bool keepsRows = true)
+    : IRowSplitter
 {
     // Each rejected item of a result becomes a dead letter, which takes far more memory than the item.
     private const int RejectedItemsMax = 10_000;
@@ -26,7 +30,15 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
     private readonly TopicConfiguration[] ofResults = [.. source.Readers.Select(reader => reader with { Unwrap = [] })];
     private readonly SplitRecord own = new();
     private readonly List<string> topics = [];
+    private readonly ConnectEnvelopes connect = new();
     private SplitRecord into = null!;
+    private TableSplitter?[]? tables;
+
+    // The record as it was fetched, for its dead letters, and the reader that splits it.
+    private (LogRecord Fetched, LogRecord Decoded, int Reader, ReadOnlyMemory<byte> Envelope, bool IsRejected) current;
+
+    // While the items of a row are derived, they are collected here.
+    private (List<(ReadOnlyMemory<byte>, ReadOnlyMemory<byte>)> Items, bool IsQuiet, bool HasFailed)? row;
 
     /// <summary>A bit for each of the first 64 readers that has items in the last record. Further readers share the last bit.</summary>
     public ulong ReadersWithItems { get; private set; }
@@ -38,9 +50,10 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
 
     /// <summary>Splits a record for all readers.</summary>
     /// <param name="only">For a replayed dead letter, the one reader to split it for; otherwise null.</param>
-    public void Split(in LogRecord record, SplitRecord result, TopicConfiguration? only = null)
+    public void Split(in LogRecord fetched, SplitRecord result, TopicConfiguration? only = null)
     {
         Begin(result);
+        var record = RecordDocument.Decode(fetched, source.Topic, connect);
         try
         {
             for (var index = 0; index < source.Readers.Count; index++)
@@ -48,8 +61,8 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
                 var reader = source.Readers[index];
                 var itemCount = result.Items.Count;
                 if (only is not null && !ReferenceEquals(reader, only)) continue;
-                if (record.Encoded?.Failure is { } undecodable) RejectRecord(reader, record, undecodable);
-                else if (!record.HasValue) Remove(reader, record);
+                current = (fetched, record, index, default, false);
+                if (record.Encoded?.Failure is { } undecodable) RejectRecord(reader, undecodable);
                 else Read(index, record);
                 if (result.Items.Count > itemCount) ReadersWithItems |= BitOf(index);
             }
@@ -57,6 +70,8 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
         finally
         {
             own.Clear();
+            current = default;
+            row = null;
             transforms.EndRecord();
         }
 
@@ -80,6 +95,27 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
         result.Finish(null);
     }
 
+    List<(ReadOnlyMemory<byte> Station, ReadOnlyMemory<byte> Item)>? IRowSplitter.ItemsOf(ReadOnlyMemory<byte> value, bool isQuiet)
+    {
+        var content = new Unwrapping.Content(value) { Envelope = current.Envelope };
+        row = ([], isQuiet, false);
+        if (source.Readers[current.Reader].Transform is null) SplitValue(ofResults[current.Reader], current.Decoded, content);
+        else ReadTransformed(current.Reader, current.Decoded, content);
+        var (items, _, hasFailed) = row.Value;
+        row = null;
+        return hasFailed ? null : items;
+    }
+
+    void IRowSplitter.Add(string window, ReadOnlyMemory<byte> actor, ReadOnlyMemory<byte> item) => Add(window, actor, item);
+
+    void IRowSplitter.Broadcast(string window, ReadOnlyMemory<byte> item)
+    {
+        into.IsGlobal = true;
+        Add(window, default, item);
+    }
+
+    void IRowSplitter.RejectRecord(Rejection reason) => RejectRecord(source.Readers[current.Reader], reason);
+
     private static ulong BitOf(int index) => 1UL << Math.Min(index, 63);
 
     private static JsonTokenType ItemKind(ReadOnlyMemory<byte> json) =>
@@ -102,11 +138,16 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
             return;
         }
 
-        var content = reader.Unwrap.Count == 0 ? new Unwrapping.Content(record.Value)
+        var content = !record.HasValue ? new Unwrapping.Content(default, Removes: true)
+            : reader.Unwrap.Count == 0 ? new Unwrapping.Content(record.Value)
             : reader.Transform is null
-            ? Unwrapping.Unwrap(reader.Unwrap, record.Value, recordBytesMax) : transforms.Unwrap(reader, record.Value);
-        if (content.Reason is { } wrapped) RejectRecord(reader, record, wrapped);
-        else if (content is { Removes: true, Value.IsEmpty: true }) Remove(reader, record);
+            ? Unwrapping.Unwrap(reader.Unwrap, record.Value, recordBytesMax, connect) : transforms.Unwrap(reader, record.Value, connect);
+        current.Envelope = content.Envelope;
+        tables ??= [.. source.Readers.Select(known => known.IsTable ? new TableSplitter(known, source.Topic.Keyed, keepsRows, this) : null)];
+        if (content.Reason is { } wrapped) RejectRecord(reader, wrapped);
+        else if (content.Rows is []) Skip(reader);
+        else if (tables[index] is { } table) table.Split(content, record.Key ?? default);
+        else if (content.Removes) Remove(index, record);
         else if (reader.Entries is { } format) ReadEntry(reader, format, record, content.Value);
         else if (reader.Transform is not null) ReadTransformed(index, record, content);
         else if (reader.Views.Count > 0 && ItemKind(content.Value) is JsonTokenType.StartArray or JsonTokenType.String)
@@ -121,8 +162,8 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
         // A replay repeats the whole record, so either all of its frames count or none.
         if (frames.FindIndex(found => RecordKey.Station(deviceWindow, found.Device) is null) is >= 0 and var invalid)
             reason ??= NoDevice(frames[invalid].Device, $"{JsonText.Display(frames[invalid].Device.Span)} is not a valid id.");
-        if (reason is not null) RejectRecord(deviceWindow, record, reason.Value);
-        else if (frames.Count == 0) Reject(deviceWindow, new RejectedItem(0, new Rejection("", ""), default, RejectedForm.Filtered));
+        if (reason is not null) RejectRecord(deviceWindow, reason.Value);
+        else if (frames.Count == 0) Skip(deviceWindow);
         else foreach (var (device, frame) in frames) Add(deviceWindow, RecordKey.Station(deviceWindow, device)!.Value, frame);
     }
 
@@ -134,44 +175,46 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
         var reader = source.Readers[index];
         try
         {
-            var result = transforms.Apply(index, record, content.Value);
-            if (result.Reason is { } reason) RejectRecord(reader, record, reason);
-            else if (result.Json.IsEmpty) Reject(reader, new RejectedItem(0, new Rejection("", ""), default, RejectedForm.Filtered));
+            var result = transforms.Apply(index, record, content);
+            if (result.Reason is { } reason) RejectRecord(reader, reason);
+            else if (result.Json.IsEmpty) Skip(reader);
             else if (result.IsFrame) ReadFrame(reader, record, result.Json);
             else SplitValue(ofResults[index], record, content with { Value = result.Json });
         }
         catch (TransformException failure)
         {
-            RejectTransform(reader, record, failure.Message);
+            RejectTransform(reader, failure.Message);
         }
         catch (TooManyItemsException)
         {
             RejectTransform(
-                reader, record, $"the result has more than {RecordTransforms.ItemsMax} items. Send the data in several smaller records");
+                reader, $"the result has more than {RecordTransforms.ItemsMax} items. Send the data in several smaller records");
         }
     }
 
-    private void RejectTransform(TopicConfiguration reader, in LogRecord record, string cause) => RejectRecord(
-        reader, record,
+    private void RejectTransform(TopicConfiguration reader, string cause) => RejectRecord(
+        reader,
         new Rejection("transform-failed", $"The transform of {NameOf(reader)} failed: {cause}. Expression: {reader.Transform}"));
 
     private void SplitValue(TopicConfiguration reader, in LogRecord record, Unwrapping.Content content)
     {
         var itemsMax = reader.Transform is null ? int.MaxValue : RecordTransforms.ItemsMax;
         RecordSplitter.Split(reader, content.Value, own, recordBytesMax, record.Key ?? default, itemsMax);
-        if (content.Removes) own.ConvertToRemoval();
         // If the expression yields no id, a replay must evaluate the corrected expression, so the dead letter holds the record.
         if (own is { Events: [], Rejected: [var first, ..] } && (reader.Transform is not null || first.Form == RejectedForm.Record))
         {
             var result = reader.Transform is null
                 ? "" : $" The transform of {NameOf(reader)} returned {JsonText.Display(content.Value.Span)}.";
-            RejectRecord(reader, record, first.Reason with { Detail = first.Reason.Detail + result });
+            var advice = first.Reason.Code is "no-id" or "invalid-id" ? BinaryText.Advise(record) : "";
+            var detail = first.Reason.Detail.EndsWith(advice, StringComparison.Ordinal) ? first.Reason.Detail + result : first.Reason.Detail + result + advice;
+            var wrapped = reader.Transform is null ? Unwrapping.Explain(source.Readers[current.Reader], record.Value, recordBytesMax) : null;
+            RejectRecord(reader, wrapped ?? first.Reason with { Detail = detail });
             return;
         }
 
         if (reader.Transform is not null && own.Rejected is [var example, ..] and { Count: > RejectedItemsMax })
         {
-            RejectRecord(reader, record, example.Reason with
+            RejectRecord(reader, example.Reason with
             {
                 Detail = $"{example.Reason.Detail} The transform of {NameOf(reader)} returned more than {RejectedItemsMax} invalid items.",
             });
@@ -185,10 +228,9 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
     private void AddAll(TopicConfiguration reader, ReadOnlyMemory<byte> key)
     {
         var isLookup = reader is { IsDeviceWindow: true, Lookup: not null };
-        var owner = isLookup && RecordKey.Station(reader, key) is { } id ? Encoding.UTF8.GetString(id.Span) : "";
+        var owner = isLookup && row is null && RecordKey.Station(reader, key) is { } id ? Encoding.UTF8.GetString(id.Span) : "";
         foreach (ref readonly var part in CollectionsMarshal.AsSpan(own.Events))
         {
-            if (own.IsRemoval) AddRemoval(reader, part.Station);
             foreach (var item in own.ItemsOf(part))
             {
                 if (isLookup) AddEntry(reader, part.Station, item, owner);
@@ -197,7 +239,6 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
             }
         }
 
-        if (own is { IsRemoval: true, IsGlobal: true }) AddRemoval(reader, default);
         if (owner.Length > 0 && own.Events.Select(part => part.StationText).Where(device => device != owner).ToList() is [_, ..] listed)
             Add(reader, Encoding.UTF8.GetBytes(owner), LookupItems.Listing(listed));
         foreach (var rejected in own.Rejected) Reject(reader, rejected with { Form = RejectedForm.Item });
@@ -223,8 +264,8 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
         }
 
         var device = deviceWindow.Protocol.DeviceField;
-        RejectRecord(deviceWindow, record, NoDevice(record.Key ?? default, $"The record key does not name the {device}. "
-            + $"Key the topic by {device}, or add a \"transform\" that returns {{{device}: ..., frame: ...}}."));
+        RejectRecord(deviceWindow, NoDevice(record.Key ?? default, $"The record key does not name the {device}. "
+            + $"Key the topic by {device}, or add a \"transform\" that returns {{{device}: ..., frame: ...}}.{BinaryText.Advise(record)}"));
     }
 
     private void AddWrapped(TopicConfiguration deviceWindow, ReadOnlyMemory<byte> device, ReadOnlyMemory<byte> item)
@@ -233,33 +274,45 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
         else Reject(deviceWindow, new RejectedItem(0, reason, item) { Station = device });
     }
 
-    private void Remove(TopicConfiguration reader, in LogRecord record)
-    {
-        if (reader.Scope == TopicScope.Global) AddRemoval(reader, default);
-        else if (RecordKey.Station(reader, record.Key ?? default) is { } id) AddRemoval(reader, id);
-        else Reject(reader, new RejectedItem(0, new Rejection("", ""), default, RejectedForm.Filtered));
-    }
-
     // The tombstone of one device must not clear the window that it shares with the other devices of its station.
-    private void AddRemoval(TopicConfiguration reader, ReadOnlyMemory<byte> id)
+    private void Remove(int index, in LogRecord record)
     {
-        if (reader.Views.Count > 0 || reader is { Lookup: not null, IsDeviceWindow: false })
-            Reject(reader, new RejectedItem(0, new Rejection("", ""), default, RejectedForm.Filtered));
-        else
-            Add(reader, id, default);
+        var reader = source.Readers[index];
+        var key = record.Key ?? default;
+        var isShared = reader.Views.Count > 0 || reader is { Lookup: not null, IsDeviceWindow: false };
+        if (isShared || transforms.SkipsWithoutValue(index, record)) Skip(reader);
+        else if (reader.Scope == TopicScope.Global) Add(reader, default, default);
+        else if (RecordKey.Station(reader, key) is { } id) Add(reader, id, reader.IsDeviceWindow ? default : Tombstones.RowRemovalOf(key));
+        else if (Tombstones.ExplainNoStation(key) is { } reason) Reject(reader, new RejectedItem(0, reason, key));
+        else Skip(reader);
     }
 
     private void Add(TopicConfiguration reader, ReadOnlyMemory<byte> station, ReadOnlyMemory<byte> item)
     {
-        into.Add(topics.Count, station, item);
-        topics.Add(reader.Name);
+        if (row is { } derived) derived.Items.Add((station, item));
+        else Add(reader.Name, station, item);
     }
 
-    private void RejectRecord(TopicConfiguration reader, in LogRecord record, Rejection reason) =>
-        Reject(reader, new RejectedItem(0, reason, RecordDocument.ForDeadLetter(record), RejectedForm.Record));
+    private void Add(string window, ReadOnlyMemory<byte> actor, ReadOnlyMemory<byte> item)
+    {
+        into.Add(topics.Count, actor, item);
+        topics.Add(window);
+    }
+
+    private void Skip(TopicConfiguration reader) => Reject(reader, new RejectedItem(0, new Rejection("", ""), default, RejectedForm.Filtered));
+
+    // A record with several rows becomes at most one dead letter per reader.
+    private void RejectRecord(TopicConfiguration reader, Rejection reason)
+    {
+        if (row is { } derived) row = derived with { HasFailed = true };
+        if (current.IsRejected || row is { IsQuiet: true }) return;
+        current.IsRejected = true;
+        Reject(reader, new RejectedItem(0, reason, RecordDocument.ForDeadLetter(current.Fetched), RejectedForm.Record));
+    }
 
     private void Reject(TopicConfiguration reader, RejectedItem rejected)
     {
+        if (row is { IsQuiet: true }) return;
         into.Rejected.Add(rejected with { Index = topics.Count });
         topics.Add(NameOf(reader));
     }

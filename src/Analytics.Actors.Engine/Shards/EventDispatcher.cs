@@ -6,6 +6,7 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
+using Analytics.Actors.Core.Windows.Tables;
 using Analytics.Actors.Core.Windows.Validation;
 using Analytics.Actors.Engine.Batches;
 using Analytics.Actors.Engine.Checkpoints;
@@ -30,6 +31,7 @@ internal sealed class EventDispatcher(
     // A buffer for the batches of a record combined with those of one of its events.
     private readonly RowList<BatchReference> bothBatches = new();
     private readonly ReadOnlyMemory<byte>[] plainItem = new ReadOnlyMemory<byte>[1];
+    private readonly GlobalRecords globalRecords = new(settings, outputs, stations, globals);
 
     /// <summary>The number of station events applied since the takeover, by topic.</summary>
     public IReadOnlyDictionary<string, long> AppliedByTopic =>
@@ -182,6 +184,18 @@ internal sealed class EventDispatcher(
             return;
         }
 
+        if (record.Global && settings.Pipeline.DeviceWindows.GetValueOrDefault(name)?.RowsOf is not null)
+        {
+            RecordApplied(null, "", arrived, dedup);
+            foreach (var (index, window) in routedEvent.ItemTopics!.Index())
+            {
+                if (settings.Pipeline.DeviceWindows.GetValueOrDefault(window)?.RowsOf is { } table)
+                    globalRecords.Truncate(table, arrived.Items.Span[index].Span, arrived, nowMs);
+            }
+
+            return;
+        }
+
         // The topic may have been removed, or its scope changed, since the event was routed.
         if (TopicOf(name) is not { } applied || (applied.Configuration.Scope == TopicScope.Global) != record.Global)
         {
@@ -196,7 +210,7 @@ internal sealed class EventDispatcher(
         }
 
         RecordApplied(applied, IdOf(routedEvent), arrived, dedup);
-        ApplyGlobal(applied.Configuration, arrived, nowMs);
+        globalRecords.Apply(applied.Configuration, arrived, nowMs);
     }
 
     private void ApplyToStation(AppliedTopic applied, Station station, in StationEvent arrived, DedupOffsets.DedupOffset dedup, long nowMs)
@@ -212,32 +226,6 @@ internal sealed class EventDispatcher(
         stations.Residents.Use(station, nowMs);
         station.Apply(applied.Configuration, arrived, nowMs);
         stations.Track(station);
-    }
-
-    private void ApplyGlobal(TopicConfiguration topic, in StationEvent arrival, long nowMs)
-    {
-        var window = globals.Of(topic);
-        var clockMs = window.Context.GroupClock.At(nowMs);
-        var change = window.Receive(new WindowEvent(arrival.Items.Span, arrival.TimestampMs) { IsWarm = arrival.IsWarm }, clockMs);
-        // Every shard receives a global record. Only shard 0 reports its warnings and dead letters.
-        var isFirst = outputs.Shard.Value == 0;
-        if (window.Context.Times.HasWarnings && window.Context.Times.TakeWarnings() is var warnings && isFirst)
-            outputs.Raise(new WarningsRaised(outputs.Shard, "", topic.Name, warnings));
-        if (isFirst)
-        {
-            foreach (var item in change.Rejected)
-            {
-                // A global record has one item, which is the record itself.
-                var form = item.Form == RejectedForm.Element ? RejectedForm.Element : RejectedForm.Record;
-                outputs.Reject(arrival.ToDeadLetter(item.Index, form, "", item.Reason, item.Bytes, nowMs));
-            }
-        }
-
-        if (!change.Changed) return;
-        globals.Touch(topic.Name);
-        outputs.Raise(new GlobalCached(outputs.Shard, topic.Name));
-        if (stations.Count > 0) outputs.Raise(new GlobalApplied(outputs.Shard, topic.Name, (int)stations.Count));
-        stations.GlobalChanged(topic, topic.Triggers && change.Triggers, arrival.TimestampMs, nowMs);
     }
 
     // Applies a tombstone, which deletes the topic's data for its key. Tombstones are deduplicated like other events, so a duplicate cannot delete
@@ -256,7 +244,7 @@ internal sealed class EventDispatcher(
         RecordApplied(applied, IdOf(routedEvent), arrived, dedup, isRemoval: true);
         if (record.Global)
         {
-            if (globals.Empty(applied.Configuration)) stations.GlobalEmptied();
+            globalRecords.Clear(applied.Configuration);
             return;
         }
 
@@ -271,8 +259,8 @@ internal sealed class EventDispatcher(
         var form = record.Global ? RejectedForm.Record : RejectedForm.Item;
         for (var item = 0; item < arrived.Items.Length; item++)
         {
-            var bytes = arrived.Items.Span[item];
-            if (!DeviceCode.IsRemoval(bytes.Span)) outputs.Reject(DeadLetterOf(routedEvent, arrived, item, form, reason, bytes, nowMs));
+            foreach (var bytes in RowChanges.DataOf(arrived.Items.Span[item]))
+                if (!DeviceCode.IsRemoval(bytes.Span)) outputs.Reject(DeadLetterOf(routedEvent, arrived, item, form, reason, bytes, nowMs));
         }
         if (!record.Global) CallOutcomes.ReportNoResult(outcomes, IdOf(routedEvent), arrived, reason.ToString(), nowMs);
     }
@@ -314,6 +302,7 @@ internal sealed class EventDispatcher(
 
     private ReadOnlyMemory<BatchReference> BatchesOf(RoutedEvents routed, in RoutedEvents.Record record, in RoutedEvents.Event routedEvent)
     {
+        if (routedEvent.ItemTopics is not null && RowChanges.AreSilent(routed.Items.Of(routedEvent.Items))) return default;
         if (routedEvent.Batches.Count == 0) return routed.Batches.MemoryOf(record.Batches);
         bothBatches.Clear();
         foreach (var batch in routed.Batches.Of(record.Batches)) bothBatches.Add(batch);

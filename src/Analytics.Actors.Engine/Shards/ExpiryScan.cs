@@ -23,8 +23,8 @@ internal sealed class ExpiryScan
     public ExpiryScan(PipelineConfiguration pipeline, long nowMs)
     {
         var ttlMs = pipeline.Topics.Values.Where(topic => topic.Scope == TopicScope.Station).Min(topic => topic.TtlMs);
-        if (ttlMs is null && pipeline.Spans.Count == 0) return;
         passPauseMs = Math.Clamp(ttlMs ?? PassPauseMaxMs, PassPauseMinMs, PassPauseMaxMs);
+        if (ttlMs is null && pipeline.Spans.Count == 0) return;
         // The first pass comes early: a shard may change its owner more often than passes are due.
         DueMs = nowMs + Math.Min(passPauseMs, PausePerPass * PassPauseMinMs);
     }
@@ -38,6 +38,16 @@ internal sealed class ExpiryScan
         if (!(DueMs <= nowMs)) return;
         isPageWanted = isNeeded;
         DueMs = isNeeded ? null : nowMs + passPauseMs;
+    }
+
+    /// <summary>Begins a whole pass soon, because a truncation has outdated stored rows.</summary>
+    public void Restart(long nowMs)
+    {
+        after = null;
+        pages = 0;
+        isPageWanted = false;
+        isPagePending = false;
+        DueMs = nowMs + PagePauseMs;
     }
 
     public void ClockSetBack(long byMs) => DueMs -= byMs;

@@ -1,6 +1,8 @@
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Windows.Tables;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Progress;
 using Analytics.Actors.Engine.Routing;
@@ -49,7 +51,8 @@ internal sealed class KeyedSources(ShardId shard, ShardSettings settings, Partit
             foreach (ref readonly var record in routed.Records.Span)
             {
                 if (record.Shard == shard.Value) continue;
-                forwarded += record.Events.Count;
+                foreach (ref readonly var routedEvent in routed.Events.Of(record.Events))
+                    if (!IsSilent(routed, routedEvent)) forwarded++;
                 // Forwarded events outlive the fetch buffer, so they get their own copy of the bytes.
                 foreach (var piece in RecordPieces.Split(EventMessages.Of(routed, record), settings.EnvelopeBytesMax - ShardOutputs.PieceOverhead))
                     outputs.Forward(record.Shard, piece);
@@ -59,17 +62,21 @@ internal sealed class KeyedSources(ShardId shard, ShardSettings settings, Partit
         if (forwarded > 0 || IsWronglyKeyed(arrival)) outputs.Raise(new RecordMisplaced(shard, arrival.Record.Partition, arrival.Record.Offset, forwarded));
     }
 
+    // The removals of a table and the actors of its keys belong to any shard.
+    private static bool IsSilent(RoutedEvents routed, in RoutedEvents.Event routedEvent) => RowChanges.AreSilent(routed.Items.Of(routedEvent.Items));
+
     // If the key matches none of the record's stations, the partition is correct only by chance. Without a key, the producer chose the partition.
     private bool IsWronglyKeyed(Arrival arrival)
     {
         if (arrival.Record.Key is not { } key) return false;
-        key = StationIds.InCase(key, settings.Pipeline.IdCase);
+        var topic = settings.Pipeline.FindKafkaTopic(arrival.Record.Partition.Topic);
+        key = StationIds.InCase(BinaryText.DecodeKey(topic?.KeyFormat ?? KeyFormat.Unstated, key) ?? key, settings.Pipeline.IdCase);
         var hasStations = false;
         foreach (ref readonly var record in arrival.Own)
         {
             foreach (ref readonly var routedEvent in arrival.Routed.Events.Events.Of(record.Events))
             {
-                if (!Arrival.NeedsStation(record, routedEvent)) continue;
+                if (!Arrival.NeedsStation(record, routedEvent) || IsSilent(arrival.Routed.Events, routedEvent)) continue;
                 if (routedEvent.Station.Span.SequenceEqual(key.Span)) return false;
                 hasStations = true;
             }

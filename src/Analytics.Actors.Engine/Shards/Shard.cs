@@ -130,6 +130,7 @@ internal sealed class Shard
             settings.IsExactlyOnce);
         recovery.Load(recovered, nowMs);
         Handlers.Restore(recovered.Entities, nowMs);
+        if (globals.Tables.HasTruncations) stations.Truncate(nowMs);
         // The previous owner's clock may have been ahead of this one.
         Batches.LimitTimers(nowMs);
         Suspensions.Start(nowMs);

@@ -57,6 +57,7 @@ internal sealed class ShardRecovery(
         {
             if (entity.Kind != EntityKind.Global) continue;
             if (pipeline.Topics.TryGetValue(entity.Key, out var topic)) globals.Restore(topic, entity.State!);
+            else if (pipeline.DeviceWindows.GetValueOrDefault(entity.Key)?.RowsOf is { } table) globals.Tables.Restore(table, entity.State!);
             else Array.Find(observers, observer => observer.Topic.Name == entity.Key)?.Restore(entity.State!);
         }
 

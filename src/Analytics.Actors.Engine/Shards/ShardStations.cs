@@ -219,6 +219,7 @@ internal sealed class ShardStations : IShardTimers
                 station.Entry.IsCounted = !station.IsDeviceOnly;
                 station.Resume(nowMs);
                 stationContext.Derived.Place(station, nowMs);
+                if (stationContext.Globals.Tables.HasTruncations) stationContext.Derived.Truncate(station, nowMs);
             }
 
             if (expiring.Remove(id)) station.Expire(nowMs);
@@ -236,8 +237,7 @@ internal sealed class ShardStations : IShardTimers
             foreach (var row in rows)
             {
                 var id = StationRows.StationOf(row.Key);
-                if (!Residents.IsResident(id) && StationRows.HasExpired(row, settings.Pipeline, windowContexts, nowMs) && expiring.Add(id))
-                    Residents.Load(id);
+                if (!Residents.IsResident(id) && IsOutdated(row, nowMs) && expiring.Add(id)) Residents.Load(id);
                 if (ModuleStateRows.IsAbandoned(row, settings.Pipeline, nowMs) || ForecastRows.IsAbandoned(row.Key, settings.Pipeline))
                     emptied.Add(row with { State = null });
             }
@@ -283,6 +283,19 @@ internal sealed class ShardStations : IShardTimers
             station.CoreIsDirty = true;
             Track(station);
         }
+    }
+
+    /// <summary>Applies the truncations of tables to the stations in memory, and starts a scan for the others.</summary>
+    public void Truncate(long nowMs)
+    {
+        foreach (var station in Residents.Stations.Values)
+        {
+            stationContext.Derived.Truncate(station, nowMs);
+            Track(station);
+            turn.Step();
+        }
+
+        expiry.Restart(nowMs);
     }
 
     /// <summary>Interrupts the running calls for a graceful shutdown.</summary>
@@ -358,6 +371,11 @@ internal sealed class ShardStations : IShardTimers
     {
         if (Residents.Stations.Count > settings.StationsMax) Passivate(long.MinValue);
     }
+
+    private bool IsOutdated(EntityState row, long nowMs) =>
+        settings.Pipeline.DeviceWindows.GetValueOrDefault(StationRows.NameOf(row.Key).ToString())?.RowsOf is { } table
+            ? stationContext.Globals.Tables.IsBehind(table, row.State!)
+            : StationRows.HasExpired(row, settings.Pipeline, windowContexts, nowMs);
 
     private void FireTimers(StationTimers queue, long untilMs, long nowMs)
     {

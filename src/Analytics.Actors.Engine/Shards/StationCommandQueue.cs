@@ -112,8 +112,9 @@ internal sealed class StationCommandQueue(ShardStations stations, ShardOutputs o
     private void Execute(Station station, StationRequest request, long nowMs)
     {
         found.Remove(request.Number, out var keys);
-        // Failed calls can outlive all other data of their station.
+        // Failed calls and rows can outlive all other data of their station.
         if (request.Command == StationCommand.Forget) outputs.DeadLetters.Change(new CallsForgotten(station.Id));
+        if (request.Command == StationCommand.Forget) outputs.DeleteRows(station.Id, nowMs);
         if (!station.Entry.IsCounted && !(request.Command == StationCommand.Forget && station is { IsDeviceOnly: true, IsEmpty: false }))
         {
             ended.Add(new StationCommandEnded(request.Number, StationCommandOutcome.UnknownStation));

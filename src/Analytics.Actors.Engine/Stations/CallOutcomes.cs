@@ -22,8 +22,8 @@ internal static class CallOutcomes
                 var startMs = StationForecast.StartOf(module, trigger);
                 var provenance = new Provenance(
                     outcome.Version, station.Context.Outcomes.PipelineVersion, trigger.RecordMs) { ForecastStartMs = startMs };
-                var alone = isAlone ? station.Context.Outputs.Upload(
-                    module.OutputTopic, station.Id,
+                var alone = isAlone ? station.Context.Outputs.UploadSingle(
+                    module, station.Id,
                     UploadWriter.Single(station.Id, module.Name, outcome.Json, trigger.Span, provenance, nowMs),
                     trigger.Span is { } span ? $"{module.Name}:{span.Start}" : "", UploadVersion.Of(provenance), nowMs, trigger.Traces) : null;
                 Report(station, trigger, Outcome.Result, outcome.Json, "", nowMs, outcome.DurationUs, outcome.Version, startMs);

@@ -5,9 +5,11 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Windows.Devices;
 using Analytics.Actors.Core.Windows.Samples;
+using Analytics.Actors.Core.Windows.Tables;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Engine.Stations.Devices;
+using Analytics.Actors.Engine.Stations.Tables;
 
 namespace Analytics.Actors.Engine.Stations;
 
@@ -20,6 +22,9 @@ internal readonly struct TopicItems(TopicConfiguration topic, in StationEvent st
 
     /// <summary>The items in typed form. If there are any, the event has only their indexes.</summary>
     public ReadOnlyMemory<DeviceSample> Samples { get; init; }
+
+    /// <summary>For a table, the edit that has added the items.</summary>
+    public TableEdit? Edit { get; init; }
 }
 
 /// <summary>
@@ -62,6 +67,8 @@ internal sealed class DerivedItems(ShardSettings settings, ShardOutputs outputs)
 
     private DeviceDispatcher Devices => field ??= new DeviceDispatcher(settings, outputs, this);
 
+    private StationTables Tables => field ??= new StationTables(settings, outputs, this, Devices);
+
     /// <summary>Delivers one station event.</summary>
     /// <param name="topics">The declaration or device window of each item.</param>
     /// <param name="isFromDevice">True if a device has already found the station of the items.</param>
@@ -80,6 +87,8 @@ internal sealed class DerivedItems(ShardSettings settings, ShardOutputs outputs)
             var topic = latest.Topic;
             hasEntry |= topic is { IsDeviceWindow: true, Lookup: not null };
             if (topic is not { Scope: TopicScope.Station }) Reject(topics[index], UnknownTopic, item, origin);
+            else if (topic.RowsOf is not null) Tables.Receive(topic, item, origin);
+            else if (topic.IsDeviceWindow && RowChanges.IsChange(item.Span)) Tables.ReceiveEntry(topic, item, origin);
             else if (topic.IsDeviceWindow) Devices.Receive(topic, item, origin);
             else if (Devices.TryRedirect(topic, item, origin, isReplayed: !isFromDevice)) continue;
             else if (topic.Lookup is not null && !isFromDevice) Devices.Route(topic, item.Span, origin);
@@ -107,6 +116,7 @@ internal sealed class DerivedItems(ShardSettings settings, ShardOutputs outputs)
         ApplyFirstEntries(device, default, timeMs);
         Actor = device;
         NowMs = timeMs;
+        Tables.TimePassed();
         Devices.TimePassed();
         Finish();
     }
@@ -117,7 +127,17 @@ internal sealed class DerivedItems(ShardSettings settings, ShardOutputs outputs)
         if (device.Device is null) return;
         Actor = device;
         NowMs = timeMs;
+        Tables.Forget();
         Devices.Forget();
+        Finish();
+    }
+
+    /// <summary>Applies the truncations of tables that an actor has not seen.</summary>
+    public void Truncate(Station actor, long timeMs)
+    {
+        Actor = actor;
+        NowMs = timeMs;
+        Tables.Truncate();
         Finish();
     }
 
@@ -146,7 +166,12 @@ internal sealed class DerivedItems(ShardSettings settings, ShardOutputs outputs)
     }
 
     public void Reject(string topic, Rejection reason, ReadOnlyMemory<byte> item, in ItemOrigin origin) =>
-        outputs.Reject(EventOf(topic, origin).ToDeadLetter(0, RejectedForm.Item, Actor.Id, reason, item, NowMs));
+        RejectData(topic, reason, RowChanges.DataOf(item), origin);
+
+    private void RejectData(string topic, Rejection reason, IEnumerable<ReadOnlyMemory<byte>> data, in ItemOrigin origin)
+    {
+        foreach (var item in data) outputs.Reject(EventOf(topic, origin).ToDeadLetter(0, RejectedForm.Item, Actor.Id, reason, item, NowMs));
+    }
 
     // An entry that is just arriving in its own record needs no copy.
     private void ApplyFirstEntries(Station device, in StationEvent arrived, long timeMs)
@@ -195,10 +220,15 @@ internal sealed class DerivedItems(ShardSettings settings, ShardOutputs outputs)
             {
                 Items = head.IsTyped ? default : items.AsMemory(first, count), ItemIndexes = indexes.AsMemory(first, count),
             };
-            groups.Add(new TopicItems(head.Topic, group, head.IsTombstone) { Samples = head.IsTyped ? samples.AsMemory(head.Sample, count) : default });
+            var isOfTable = Tables.KeepsRows(head.Topic) || RowChanges.IsChange(head.Item.Span);
+            if (isOfTable && head.IsTombstone) Tables.Clear(head.Topic, head.Origin);
+            if (isOfTable && !head.IsTombstone) AddRows(head.Topic, group, head.Origin);
+            else groups.Add(new TopicItems(head.Topic, group, head.IsTombstone) { Samples = head.IsTyped ? samples.AsMemory(head.Sample, count) : default });
             CollectionsMarshal.GetValueRefOrAddDefault(applied, head.Topic.Name, out _)++;
         }
 
+        // The edits of tables may have written to the actors of keys.
+        Devices.Send();
         if (groups.Count > 0 && !Actor.Entry.IsCounted) StationAppears?.Invoke(Actor);
         if (groups.Count > 0 || !current.Batches.IsEmpty) Actor.Apply(CollectionsMarshal.AsSpan(groups), current, NowMs);
         Array.Clear(items, 0, local.Count);
@@ -206,6 +236,14 @@ internal sealed class DerivedItems(ShardSettings settings, ShardOutputs outputs)
         groups.Clear();
         emittedLength = sampleCount = 0;
         current = default;
+    }
+
+    private void AddRows(TopicConfiguration topic, in StationEvent changes, in ItemOrigin origin)
+    {
+        var edit = Tables.Edit(topic, changes.Items.Span, origin);
+        if (edit.Added.Count == 0) return;
+        var places = edit.Added.Count == changes.Items.Length ? changes.ItemIndexes : default;
+        groups.Add(new TopicItems(topic, changes with { Items = edit.Added.ToArray(), ItemIndexes = places }) { Edit = edit });
     }
 
     // The dead letters of a derived declaration name the declaration. Their partition and offset refer to its source.

@@ -1,6 +1,7 @@
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Stations.Tables;
 
 namespace Analytics.Actors.Engine.Stations;
 
@@ -14,7 +15,9 @@ internal sealed class GlobalWindows(WindowContexts contexts)
     public IReadOnlyDictionary<string, TopicWindow> All => windows;
 
     /// <summary>True if the next checkpoint must write a window.</summary>
-    public bool IsDirty => changed.Count > 0;
+    public bool IsDirty => changed.Count > 0 || Tables.IsDirty;
+
+    public ShardTables Tables { get; } = new();
 
     public TopicWindow? Find(string topic) => windows.GetValueOrDefault(topic);
 
@@ -41,11 +44,18 @@ internal sealed class GlobalWindows(WindowContexts contexts)
     /// <summary>Replaces the topic's window with an empty one. Returns false if the window had no data.</summary>
     public bool Empty(TopicConfiguration topic)
     {
-        if (Find(topic.Name) is not { IsEmpty: false } window) return false;
-        window.Retire();
-        windows[topic.Name] = TopicWindows.Create(contexts.Of(topic));
-        Touch(topic.Name);
+        if (Find(topic.Name) is not { IsEmpty: false }) return false;
+        Replace(TopicWindows.Create(contexts.Of(topic)));
         return true;
+    }
+
+    /// <summary>Makes a window that was rebuilt the window of its topic.</summary>
+    public void Replace(TopicWindow window)
+    {
+        var name = window.Topic.Name;
+        if (Find(name) is { } old && !ReferenceEquals(old, window)) old.Retire();
+        windows[name] = window;
+        Touch(name);
     }
 
     /// <summary>Adds the windows that have changed since the last call to a checkpoint.</summary>
@@ -53,5 +63,6 @@ internal sealed class GlobalWindows(WindowContexts contexts)
     {
         foreach (var topic in changed) entities.Add(new EntityState(EntityKind.Global, topic, windows[topic].Save()));
         changed.Clear();
+        Tables.TakeChanged(entities);
     }
 }

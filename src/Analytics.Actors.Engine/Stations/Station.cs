@@ -345,6 +345,12 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
         ref SmallList<int> withSpans, long nowMs)
     {
         var change = Windows.Receive(this, window, groups[index].Event, nowMs, groups[index].Samples.Span);
+        if (groups[index].Edit is { IsStale: true } edit)
+        {
+            window = edit.Refill(window);
+            Windows.Replace(this, window);
+        }
+
         triggers.Add(window, change, index);
         if (window.Context.Spans.Length > 0 && !change.IsFault) withSpans.Add(index);
     }
@@ -365,7 +371,8 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
         DataRemoved(nowMs);
     }
 
-    private void DataRemoved(long nowMs)
+    /// <summary>Drops what a station keeps only while it has data, if it has none left.</summary>
+    public void DataRemoved(long nowMs)
     {
         // A row that holds only these flags would never be deleted.
         foreach (var queue in Calls.Queues.All)

@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records.Changes;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Samples;
@@ -101,7 +102,8 @@ internal struct StationWindows
             var item = change.Rejected[index];
             // These items are rejected because no call sees them, and no call is due for a warm record.
             if (stationEvent.IsWarm && item.Reason.Code is "late-entry" or "window-full") continue;
-            station.Context.Outputs.Reject(stationEvent.ToDeadLetter(item.Index, item.Form, station.Id, item.Reason, item.Bytes, nowMs));
+            var reason = window.Topic.IsTable ? LogicalTypes.Advise(item.Reason) : item.Reason;
+            station.Context.Outputs.Reject(stationEvent.ToDeadLetter(item.Index, item.Form, station.Id, reason, item.Bytes, nowMs));
         }
 
         return change;
@@ -118,6 +120,21 @@ internal struct StationWindows
 
     /// <summary>Replaces a window with an empty one, so that the next checkpoint deletes its rows.</summary>
     public void Clear(Station station, TopicConfiguration topic) => Touch(Create(station, topic));
+
+    /// <summary>Makes a window that was edited or rebuilt the station's window of its topic.</summary>
+    public void Replace(Station station, TopicWindow window)
+    {
+        if (Find(window.Topic.Name) is { } old && !ReferenceEquals(old, window))
+        {
+            old.Retire();
+            window.TrackRecord(old.LastRecordMs, old.WasLastSkipped);
+            windows.Set(window);
+        }
+
+        FindClock(station, window);
+        Touch(window);
+        station.Timers.Wake(station, window.Context.GroupClock, window.DueMs);
+    }
 
     /// <summary>Includes a window in the next checkpoint.</summary>
     public void Touch(TopicWindow window) => window.IsDirty = IsDirty = true;

@@ -5,6 +5,7 @@ using System.Numerics;
 using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core.Records.Binary;
+using Analytics.Actors.Core.Records.Changes;
 using Avro;
 
 namespace Analytics.Actors.Kafka.Schemas;
@@ -18,11 +19,9 @@ internal ref struct AvroJson(ReadOnlySpan<byte> value, Utf8JsonWriter to, int by
     // The same limit as for JSON records.
     private const int DepthMax = 64;
 
-    // Formatting a decimal takes quadratic time. Databases have at most a few dozen digits.
-    private const int DecimalDigitsMax = 1_000, DecimalBytesMax = 512;
-
     private ReadOnlySpan<byte> rest = value;
     private int depth;
+    private bool isInChangeEvent;
 
     /// <param name="schema">A result of <see cref="AvroSchemas.Parse"/>.</param>
     /// <exception cref="AvroException">The bytes do not match the schema.</exception>
@@ -44,7 +43,12 @@ internal ref struct AvroJson(ReadOnlySpan<byte> value, Utf8JsonWriter to, int by
         if (++depth > DepthMax) throw new AvroException($"the value is nested more than {DepthMax} levels deep");
         switch (schema)
         {
+            case RecordSchema { Fields: [{ Name: "scale" }, { Name: "value" }] } when AvroSchemas.ConnectNameOf(schema) == LogicalTypes.VariableScaleDecimal:
+                var scale = ReadLong();
+                WriteDecimal(Take(ReadLong()), scale);
+                break;
             case RecordSchema record:
+                isInChangeEvent |= record.Name == "Envelope";
                 to.WriteStartObject();
                 foreach (var field in record.Fields)
                 {
@@ -90,15 +94,16 @@ internal ref struct AvroJson(ReadOnlySpan<byte> value, Utf8JsonWriter to, int by
     // A logical type that does not fit its underlying type is ignored, as the specification requires.
     private void WriteScalar(Schema schema)
     {
+        var connectName = AvroSchemas.ConnectNameOf(schema);
         switch (schema.Tag, AvroSchemas.LogicalTypeOf(schema))
         {
-            case (Schema.Type.Long, "timestamp-millis"): WriteTime(TimeSpan.TicksPerMillisecond, "yyyy-MM-ddTHH:mm:ss.FFFFFF'Z'"); break;
-            case (Schema.Type.Long, "timestamp-micros"): WriteTime(TimeSpan.TicksPerMicrosecond, "yyyy-MM-ddTHH:mm:ss.FFFFFF'Z'"); break;
-            case (Schema.Type.Long, "local-timestamp-millis"): WriteTime(TimeSpan.TicksPerMillisecond, "yyyy-MM-ddTHH:mm:ss.FFFFFF"); break;
-            case (Schema.Type.Long, "local-timestamp-micros"): WriteTime(TimeSpan.TicksPerMicrosecond, "yyyy-MM-ddTHH:mm:ss.FFFFFF"); break;
-            case (Schema.Type.Int, "date"): WriteTime(TimeSpan.TicksPerDay, "yyyy-MM-dd"); break;
-            case (Schema.Type.Int, "time-millis"): WriteTime(TimeSpan.TicksPerMillisecond, "HH:mm:ss.FFFFFF"); break;
-            case (Schema.Type.Long, "time-micros"): WriteTime(TimeSpan.TicksPerMicrosecond, "HH:mm:ss.FFFFFF"); break;
+            case (Schema.Type.Int or Schema.Type.Long, _) when LogicalTypes.TimeOf(connectName, isInChangeEvent) is { } time:
+                to.WriteStringValue(time.Format(ReadLong()));
+                break;
+            case (Schema.Type.Bytes, _) when connectName == LogicalTypes.Bits: WriteBits(Take(ReadLong())); break;
+            case var (tag, name) when TimeOf(tag, name) is { } time:
+                to.WriteStringValue(time.Format(ReadLong()) ?? throw new AvroException("a time is outside the years 1 to 9999"));
+                break;
             case (Schema.Type.Bytes or Schema.Type.Fixed, "decimal") when ScaleOf(schema) is { } scale: WriteDecimal(ReadBytes(schema), scale); break;
             case (Schema.Type.Fixed, "uuid") when schema is FixedSchema { Size: 16 }: to.WriteStringValue(new Guid(Take(16), bigEndian: true)); break;
             case (Schema.Type.Bytes or Schema.Type.Fixed, _): to.WriteBase64StringValue(ReadBytes(schema)); break;
@@ -119,26 +124,37 @@ internal ref struct AvroJson(ReadOnlySpan<byte> value, Utf8JsonWriter to, int by
         else to.WriteNullValue();
     }
 
-    private void WriteTime(long ticksPerUnit, string format)
+    private static TimeType? TimeOf(Schema.Type tag, string? logicalType) => (tag, logicalType) switch
     {
-        var ticks = DateTime.UnixEpoch.Ticks + ((Int128)ReadLong() * ticksPerUnit);
-        if (ticks < 0 || ticks > DateTime.MaxValue.Ticks) throw new AvroException("a time is outside the years 1 to 9999");
-        to.WriteStringValue(new DateTime((long)ticks).ToString(format, CultureInfo.InvariantCulture));
+        (Schema.Type.Long, "timestamp-millis") => new(TimeMeaning.Instant, TimeType.Millisecond),
+        (Schema.Type.Long, "timestamp-micros") => new(TimeMeaning.Instant, TimeType.Microsecond),
+        (Schema.Type.Long, "timestamp-nanos") => new(TimeMeaning.Instant, TimeType.Nanosecond),
+        (Schema.Type.Long, "local-timestamp-millis") => new(TimeMeaning.LocalTime, TimeType.Millisecond),
+        (Schema.Type.Long, "local-timestamp-micros") => new(TimeMeaning.LocalTime, TimeType.Microsecond),
+        (Schema.Type.Long, "local-timestamp-nanos") => new(TimeMeaning.LocalTime, TimeType.Nanosecond),
+        (Schema.Type.Int, "date") => new(TimeMeaning.Date, TimeType.Day),
+        (Schema.Type.Int, "time-millis") => new(TimeMeaning.TimeOfDay, TimeType.Millisecond),
+        (Schema.Type.Long, "time-micros") => new(TimeMeaning.TimeOfDay, TimeType.Microsecond),
+        _ => null,
+    };
+
+    private readonly void WriteBits(ReadOnlySpan<byte> bytes)
+    {
+        if (LogicalTypes.FormatBits(bytes) is { } number) to.WriteRawValue(number, skipInputValidation: true);
+        else to.WriteBase64StringValue(bytes);
     }
 
     // Null if the schema is not a valid decimal.
     private static int? ScaleOf(Schema schema) =>
         int.TryParse(schema.GetProperty("precision")?.Trim('"'), CultureInfo.InvariantCulture, out var precision) && precision > 0
         && int.TryParse(schema.GetProperty("scale")?.Trim('"') ?? "0", CultureInfo.InvariantCulture, out var scale)
-        && scale >= 0 && scale <= Math.Min(precision, DecimalDigitsMax) ? scale : null;
+        && scale >= 0 && scale <= Math.Min(precision, LogicalTypes.DecimalDigitsMax) ? scale : null;
 
-    private readonly void WriteDecimal(ReadOnlySpan<byte> bytes, int scale)
+    private readonly void WriteDecimal(ReadOnlySpan<byte> bytes, long scale)
     {
-        if (bytes.Length > DecimalBytesMax) throw new AvroException($"a decimal has {bytes.Length} bytes; the limit is {DecimalBytesMax}");
-        var unscaled = new BigInteger(bytes, isBigEndian: true);
-        var digits = BigInteger.Abs(unscaled).ToString(CultureInfo.InvariantCulture).PadLeft(scale + 1, '0');
-        var text = scale == 0 ? digits : $"{digits[..^scale]}.{digits[^scale..]}";
-        to.WriteRawValue(unscaled.Sign < 0 ? "-" + text : text, skipInputValidation: true);
+        var number = LogicalTypes.FormatDecimal(bytes, scale) ?? throw new AvroException(
+            $"a decimal has {bytes.Length} bytes and the scale {scale}; the limits are {LogicalTypes.DecimalBytesMax} and {LogicalTypes.DecimalDigitsMax}");
+        to.WriteRawValue(number, skipInputValidation: true);
     }
 
     private T Choose<T>(IList<T> all) =>

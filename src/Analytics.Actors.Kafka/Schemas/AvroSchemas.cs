@@ -24,6 +24,9 @@ internal static class AvroSchemas
     /// <summary>The name of the schema's logical type, whether or not it fits the underlying type; null if there is none.</summary>
     public static string? LogicalTypeOf(Schema schema) => schema.GetProperty(HiddenProperty)?.Trim('"');
 
+    /// <summary>The name of the schema's type in Kafka Connect, which is all that marks the types of Debezium; null if there is none.</summary>
+    public static string? ConnectNameOf(Schema schema) => schema.GetProperty("connect.name")?.Trim('"');
+
     private static void HideLogicalTypes(JsonNode? node)
     {
         if (node is JsonArray list)

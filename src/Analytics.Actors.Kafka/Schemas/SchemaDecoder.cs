@@ -17,7 +17,7 @@ namespace Analytics.Actors.Kafka.Schemas;
 internal readonly record struct SchemaRequest(string Subject, SchemaId Id, string? Log, long Slot);
 
 /// <summary>
-/// Converts the Avro and JSON Schema values and keys of fetched records to plain JSON. A value that cannot be decoded keeps its bytes and
+/// Converts the Avro, Protobuf and JSON Schema values and keys of fetched records to plain JSON. A value that cannot be decoded keeps its bytes and
 /// gets the reason for its dead letter. A key that cannot be decoded stays as it is.
 /// </summary>
 /// <param name="store">Makes all nodes agree on unknown schemas; null outside a cluster.</param>
@@ -105,6 +105,7 @@ internal sealed class SchemaDecoder(SchemaRegistry registry, ISchemaVerdictStore
             if (record.Partition.Topic == settings?.ReplayTopic) return DecodeReplay(ref record, settings, ref missing);
             var topic = record.Partition.Topic;
             var isChanged = false;
+            if (record.Encoded?.Failure is not null) return false;
             if (DecodeValue(record.Value, topic, topic, record.TimestampMs / SlotMs, settings, ref missing) is var (json, failure))
             {
                 record = record with { Value = json, Encoded = new EncodedValue(record.ValueInLog, failure) };
@@ -130,9 +131,12 @@ internal sealed class SchemaDecoder(SchemaRegistry registry, ISchemaVerdictStore
         // The dead letter of a derived declaration names the declaration, and may wrap the value together with its key and headers.
         var topic = settings.Pipeline.FindWindow(from.Topic)?.SourceName ?? from.Topic;
         var original = new LogRecord(record.Partition, record.Offset, replayed.TimestampMs, replayed.Value.Memory);
-        if (settings.Pipeline.Sources.ContainsKey(topic)) original = RecordDocument.FromDeadLetter(original);
-        if (DecodeValue(original.Value, topic, log, record.Offset, settings, ref missing) is not var (json, failure)) return false;
-        replayed.Value = UnsafeByteOperations.UnsafeWrap(RecordDocument.ForDeadLetter(original with { Value = json }));
+        original = RecordDocument.FromDeadLetter(original);
+        var value = DecodeValue(original.Value, topic, log, record.Offset, settings, ref missing);
+        var key = missing is null && original.Key is { } encoded ? DecodeKey(encoded, topic, settings, ref missing) : null;
+        if (missing is not null || (value is null && key is null)) return false;
+        var (json, failure) = value ?? (original.Value, null);
+        replayed.Value = UnsafeByteOperations.UnsafeWrap(RecordDocument.ForDeadLetter(original with { Value = json, Key = key ?? original.Key }));
         record = record with { Value = replayed.ToByteArray(), Encoded = new EncodedValue(record.ValueInLog, failure) };
         return true;
     }
@@ -156,6 +160,7 @@ internal sealed class SchemaDecoder(SchemaRegistry registry, ISchemaVerdictStore
     private ReadOnlyMemory<byte>? DecodeKey(ReadOnlyMemory<byte> key, string topic, ShardSettings? settings, ref SchemaRequest? missing)
     {
         if (!SchemaId.TryRead(key.Span, out var id, out var length) || !UseOf(topic, settings).HasFlag(RegistryUse.Key)) return null;
+        if (settings?.Pipeline.FindKafkaTopic(topic) is { KeyFormat: not KeyFormat.Unstated }) return null;
         var subject = $"{topic}-key";
         if (schemas.TryGetValue((subject, id), out var schema))
             return Convert(schema, id, key[length..], BytesMaxOf(topic, settings), out _);
@@ -178,19 +183,20 @@ internal sealed class SchemaDecoder(SchemaRegistry registry, ISchemaVerdictStore
     {
         failure = null;
         if (schema.Type == SchemaType.Json) return bytes;
-        if (schema.Avro is null)
+        if (schema is { Avro: null, Protobuf: null })
         {
-            failure = new Rejection("not-supported", $"Schema {id} is a {schema.Type} schema. Only Avro and JSON Schema are supported.");
+            failure = new Rejection("not-supported",
+                $"The schema registry provides Protobuf schema {id} only as text. The node needs a registry that supports \"format=serialized\".");
             return null;
         }
 
         try
         {
-            return AvroJson.Of(schema.Avro, bytes, bytesMax);
+            return schema.Avro is { } avro ? AvroJson.Of(avro, bytes, bytesMax) : ProtobufJson.Of(schema.Protobuf!, bytes, bytesMax);
         }
         catch (Exception cause) when (RecordFault.IsDeterministic(cause))
         {
-            failure = new Rejection("bad-avro", $"The value does not match Avro schema {id}: {cause.Message}");
+            failure = new Rejection(schema.Avro is null ? "bad-protobuf" : "bad-avro", $"The value does not match {schema.Type} schema {id}: {cause.Message}");
             return null;
         }
     }

@@ -1,16 +1,20 @@
+using System.Buffers.Text;
 using System.Collections.Concurrent;
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Avro;
 using Confluent.SchemaRegistry;
+using Google.Protobuf;
+using Google.Protobuf.Reflection;
 using RegisteredText = Confluent.SchemaRegistry.Schema;
 
 namespace Analytics.Actors.Kafka.Schemas;
 
 /// <summary>A schema that the registry knows.</summary>
 /// <param name="Avro">The parsed schema if the type is Avro.</param>
-internal sealed record KnownSchema(SchemaType Type, Avro.Schema? Avro);
+/// <param name="Protobuf">The message types if the type is Protobuf, unless the registry provides only the text of the schema.</param>
+internal sealed record KnownSchema(SchemaType Type, Avro.Schema? Avro, ProtobufSchema? Protobuf = null);
 
 /// <summary>A schema cannot be fetched or parsed. The partition waits, and the request is repeated.</summary>
 internal sealed class SchemaUnavailableException(string message, Exception? cause = null) : Exception(message, cause);
@@ -48,8 +52,11 @@ internal sealed class SchemaRegistry : IDisposable
         try
         {
             // Other subject name strategies register the schema under another subject.
-            var found = await FetchAsync(subject, id).ConfigureAwait(false) ?? (id.Guid is null ? await FetchAsync("", id).ConfigureAwait(false) : null);
+            var found = await FetchAsync(subject, id).ConfigureAwait(false);
+            if (found is null && id.Guid is null) found = await FetchAsync(subject = "", id).ConfigureAwait(false);
             if (found is null) return null;
+            if (found.SchemaType == SchemaType.Protobuf)
+                return new KnownSchema(found.SchemaType, null, await ReadProtobufAsync(subject, id).ConfigureAwait(false));
             var avro = found.SchemaType == SchemaType.Avro ? (await ParseAsync(found, [], 0).ConfigureAwait(false)).Schema : null;
             return new KnownSchema(found.SchemaType, avro);
         }
@@ -89,14 +96,14 @@ internal sealed class SchemaRegistry : IDisposable
     private CachedSchemaRegistryClient ClientOf(string subject) =>
         clients.GetOrAdd(subject, _ => new Lazy<CachedSchemaRegistryClient>(() => new CachedSchemaRegistryClient(options))).Value;
 
-    private async Task<RegisteredText?> FetchAsync(string subject, SchemaId id)
+    private async Task<RegisteredText?> FetchAsync(string subject, SchemaId id, string? format = null)
     {
         var client = ClientOf(subject);
         try
         {
-            return await (id.Guid is { } guid ? client.GetSchemaByGuidAsync(guid.ToString())
-                : subject.Length > 0 ? client.GetSchemaBySubjectAndIdAsync(subject, id.Number)
-                : client.GetSchemaAsync(id.Number)).ConfigureAwait(false);
+            return await (id.Guid is { } guid ? client.GetSchemaByGuidAsync(guid.ToString(), format)
+                : subject.Length > 0 ? client.GetSchemaBySubjectAndIdAsync(subject, id.Number, format)
+                : client.GetSchemaAsync(id.Number, format)).ConfigureAwait(false);
         }
         catch (SchemaRegistryException refused) when (refused.ErrorCode is SchemaNotFound or SubjectNotFound or (>= 42200 and < 42300))
         {
@@ -111,6 +118,28 @@ internal sealed class SchemaRegistry : IDisposable
             await client.GetAllSubjectsAsync().ConfigureAwait(false);
             return null;
         }
+    }
+
+    // Returns null if the registry ignores the request for a serialized descriptor.
+    private async Task<ProtobufSchema?> ReadProtobufAsync(string subject, SchemaId id)
+    {
+        List<FileDescriptorProto> files = [];
+        HashSet<(string, int)> seen = [];
+        Queue<(string Subject, SchemaId Id)> pending = new([(subject, id)]);
+        while (pending.TryDequeue(out var next))
+        {
+            var schema = await FetchAsync(next.Subject, next.Id, "serialized").ConfigureAwait(false);
+            if (schema is null || !Base64.IsValid(schema.SchemaString)) return null;
+            files.Add(FileDescriptorProto.Parser.ParseFrom(ByteString.FromBase64(schema.SchemaString)));
+            foreach (var reference in (schema.References ?? []).Where(reference => seen.Add((reference.Subject, reference.Version))))
+            {
+                var registered = await ClientOf("").GetRegisteredSchemaAsync(reference.Subject, reference.Version, ignoreDeletedSchemas: false)
+                    .ConfigureAwait(false);
+                pending.Enqueue((reference.Subject, new SchemaId(registered.Id, null)));
+            }
+        }
+
+        return new ProtobufSchema(files[0], files.Skip(1));
     }
 
     // Each reference is parsed once and with its own names, because the library refuses to parse a name twice.

@@ -79,6 +79,6 @@ internal sealed class OfflineRunner : VirtualTimeNode
     {
         var record = RecordHeader.Mark(plain, headers) with { Encoded = encoded };
         var needsHeaders = pipeline.Sources.GetValueOrDefault(record.Partition.Topic) is { NeedsHeaders: true };
-        return needsHeaders ? record with { Headers = RecordHeader.AsText(headers ?? []) } : record;
+        return needsHeaders ? record with { Headers = RecordHeader.AsPairs(headers ?? []) } : record;
     }
 }

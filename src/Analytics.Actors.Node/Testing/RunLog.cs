@@ -72,9 +72,11 @@ internal sealed class RunLog
     {
         var value = effect.GetProperty("value");
         var isCustom = effect.TryGetProperty("handler", out var name);
+        var written = value;
+        if (effect.TryGetProperty("single", out var single)) value = single;
         if (!isCustom && !value.TryGetProperty("module", out name)) return;
         var module = name.GetString()!;
-        Uploads.Enqueue((module, value));
+        Uploads.Enqueue((module, written));
         if (isCustom) return;
         if (value.TryGetProperty("stations", out var stations) || value.TryGetProperty("results", out stations)) AddResults(module, stations);
         else Results.Enqueue((module, value.GetProperty("output")));

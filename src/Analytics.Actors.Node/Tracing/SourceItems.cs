@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Windows.Tables;
 using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Kafka;
 
@@ -39,7 +40,7 @@ internal sealed class SourceItems(PipelineConfiguration pipeline)
             for (var item = 0; item < stationEvent.ItemCount; item++)
             {
                 var reader = pipeline.FindWindow(splitter.TopicAt(indexes.IsEmpty ? stationEvent.Index + item : indexes[item]))!;
-                items.Add(new SourceItem(reader, stationEvent.StationText, split.ItemsOf(stationEvent)[item]));
+                foreach (var data in RowChanges.DataOf(split.ItemsOf(stationEvent)[item])) items.Add(new SourceItem(reader, stationEvent.StationText, data));
             }
         }
 
@@ -49,5 +50,5 @@ internal sealed class SourceItems(PipelineConfiguration pipeline)
     /// <summary>Returns the items of a recorded line.</summary>
     public List<SourceItem> Of(string topic, RecordedLine line) => Of(
         new LogRecord(new Core.TopicPartition(topic, 0), 0, line.TimestampMs ?? 0, line.Value, line.Key is null ? default(ReadOnlyMemory<byte>?) : line.Key,
-            HasValue: line.Value is not null) { Headers = RecordHeader.AsText(line.Headers) });
+            HasValue: line.Value is not null) { Headers = RecordHeader.AsPairs(line.Headers) });
 }

@@ -87,6 +87,9 @@ internal sealed class TraceObserver(
                 foreach (var (topic, isRemoval) in TargetsOf(applied))
                     Print(isRemoval ? "removed" : "applied", ("station", applied.Station), ("topic", topic));
                 break;
+            case RowRemoved removed:
+                Print("removed", ("station", removed.Station), ("topic", removed.Topic));
+                break;
             case OutputStored stored:
                 Print("applied", ("station", stored.Station), ("topic", stored.Topic));
                 break;
@@ -95,6 +98,9 @@ internal sealed class TraceObserver(
                 break;
             case RecordFiltered skipped:
                 Print("skipped", ("topic", skipped.Topic));
+                break;
+            case Uploaded { RowHeader: not null } row:
+                Print("upload", ("topic", row.Topic), ("key", row.Key), ("value", row.Value), ("single", row.Standard));
                 break;
             case Uploaded uploaded when TakeHandled(uploaded) is { } module:
                 Print("upload", ("topic", uploaded.Topic), ("key", uploaded.Key), ("handler", module), ("value", uploaded.Value));
@@ -176,10 +182,14 @@ internal sealed class TraceObserver(
 
     // The event names only the Kafka topic. That name remains for lookup entries and OCPP frames, which go to a device and not to one
     // declaration.
-    private IEnumerable<(string Topic, bool IsRemoval)> TargetsOf(EventApplied applied) =>
-        (pipeline.Sources.ContainsKey(applied.Source.Topic) ? currentItems?[applied.Station] ?? [] : [])
-        .Select(item => (item.Reader.IsDeviceWindow ? applied.Source.Topic : item.Reader.Name, item.Json.IsEmpty)).Distinct()
-        .DefaultIfEmpty((applied.Source.Topic, applied.IsRemoval));
+    private IEnumerable<(string Topic, bool IsRemoval)> TargetsOf(EventApplied applied)
+    {
+        var source = pipeline.Sources.GetValueOrDefault(applied.Source.Topic);
+        var targets = (source is null ? [] : currentItems?[applied.Station] ?? [])
+            .Select(item => (item.Reader.IsDeviceWindow ? applied.Source.Topic : item.Reader.Name, item.Json.IsEmpty)).Distinct();
+        // A table reports each removed row itself.
+        return source?.Readers.Any(reader => reader.IsTable) == true ? targets : targets.DefaultIfEmpty((applied.Source.Topic, applied.IsRemoval));
+    }
 
     private void Print(string what, params (string Name, object Value)[] fields) => write([("event", what), .. fields]);
 }

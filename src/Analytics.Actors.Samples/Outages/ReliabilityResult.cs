@@ -28,7 +28,7 @@ internal sealed record ReliabilityResult(
         json.WriteString("date", LocalDatePattern.Iso.Format(Day));
         json.WriteBoolean("dayCompleted", CompletedDays is not null);
         json.WriteString("rule", Rule.Name);
-        json.WriteNumber("target", Rule.Target);
+        ResultWriting.WriteNumber(json, "target", Rule.Target);
         Figures.WriteMeetsTarget(json, ports);
         var guns = View.Guns.ToDictionary(gun => gun.Name);
         WriteObjects(json, "changes", Changes, change => WriteChange(json, change, guns.GetValueOrDefault(change.Gun)));

@@ -44,8 +44,8 @@ internal sealed class UptimeFigures(AvailabilityInput view, AttemptCounts? attem
         ResultWriting.WriteMinutes(json, "excludedMinutes", time.ExcludedMs);
         ResultWriting.WriteMinutes(json, "unknownMinutes", time.UnknownMs);
         var counts = attempts?.Sum(guns, days);
-        ResultWriting.WriteNumber(json, "attempts", counts?.Attempts);
-        ResultWriting.WriteNumber(json, "failedAttempts", counts?.Failed);
+        ResultWriting.WriteCount(json, "attempts", counts?.Attempts);
+        ResultWriting.WriteCount(json, "failedAttempts", counts?.Failed);
     }
 
     /// <summary>Writes whether each port (NEVI) or the average of the ports (UK) meets the target. The value is null if no time counts.</summary>

@@ -95,7 +95,7 @@ internal sealed class RecomputeObserver(RecomputeRequest request, PastCalls call
     {
         // A window batch that is still open at the end of the range lacks its later outcomes.
         if (request.Module.Batch.Kind == BatchKind.Window && nowMs >= request.UntilMs) return;
-        var upload = RecomputedUpload.Read(uploaded.Value.Span)!;
+        var upload = RecomputedUpload.Read(uploaded.Standard.Span)!;
         if (upload.Module != request.Name
             || (request.Station is { } station && upload.Outcomes().All(outcome => outcome.Station != station))) return;
         string? renamed = null;

@@ -49,7 +49,8 @@ internal sealed class RecomputePlan
                 continue;
             }
 
-            if (RecomputedUpload.Read(fetched.Record.Value.Span) is not { } upload || upload.Module != module) continue;
+            var value = ResultRows.ToSingle(fetched.Record.Value, fetched.Header(Header.Row));
+            if (RecomputedUpload.Read(value.Span) is not { } upload || upload.Module != module) continue;
             if (upload.Revision < RevisionMax) highest = Math.Max(highest, upload.Revision);
             if (fetched.Header(Header.Recomputed) == "true"
                 && (upload.BatchHeader ?? fetched.Header(Header.ResultId)) is { } id)

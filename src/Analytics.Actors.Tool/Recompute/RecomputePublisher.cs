@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Pipeline.History;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Engine.Outputs;
@@ -135,13 +136,17 @@ internal sealed class RecomputePublisher(KafkaTarget target, RecomputeRequest re
                 value = outcome.Json.ToArray();
             }
 
+            // The offline run has written the same result as a row.
+            var row = request.Module.UploadFormat == UploadFormat.Rows ? ResultRows.From(request.Module, value, request.Pipeline.TimeZone, out _) : null;
+            value = row?.Value ?? value;
             var key = Encoding.UTF8.GetBytes(upload.Key);
             var partition = upload.BatchId is { } batchId ? Placement.OfBatch(batchId, partitions) : Murmur2.Partition(key, partitions);
             sequences[partition]++;
             var mark = handler is null ? null : $"{PayloadMark.Of(upload, revision)}";
             var headers = HeadersOf(spooled, upload, new Origin(writer, new ShardId(0), partition, sequences[partition]), revision, mark);
+            if (row is { Header: var attributes }) headers = [.. headers, new RecordHeader(Header.Row, Encoding.UTF8.GetBytes(attributes))];
             var markBytes = mark is null ? 0 : RecordSize.OfHeader(PayloadMark.Header, mark.Length);
-            var bytes = RecordSize.Of(value.Length, upload.Key, spooled.Id, upload.Version) + markBytes;
+            var bytes = RecordSize.Of(value.Length, upload.Key, spooled.Id, upload.Version) + markBytes + RecordSize.OfRowHeader(row?.Header);
             var isAccepted = await records.SendAsync(new RecomputedRecord(partition, key, value, headers, bytes), cancellation).ConfigureAwait(false);
             if (!isAccepted) ReportTooLarge(upload, bytes);
             return isAccepted;

@@ -76,11 +76,21 @@ internal sealed class TableRecords : IFileRecords
     {
         var columns = layout.Columns.ToArray();
         var spellings = new StationSpellings();
+        HashSet<string> stations = new(StringComparer.Ordinal);
+        (string[]? Cells, long Line, bool IsNew) last = default;
         foreach (var (line, cells) in Rows("checked"))
         {
             foreach (var column in columns) column.Observe(cells[column.Index], line);
+            last = (cells, line, layout.Station is { } named && cells[named.Index].Length > 0 && stations.Add(cells[named.Index]));
             if (layout.Station is { } station && cells[station.Index] is { Length: > 0 } id)
                 spellings.Add(StationIds.InCase(id, idCase), () => FormattableString.Invariant($"at {layout.Table.Name}:{line}"));
+        }
+
+        // A row of totals may have a label in any language.
+        if (layout is { Station: { } ids, Time: { } times } && last is ({ } lastCells, var lastLine, true) && lastCells[times.Index].Length == 0)
+        {
+            settings.Warn(TotalsRows.Kind, $"{layout.Table.Name}:{lastLine}: the last row has no time, and is the only row of the station "
+                + $"\"{Tables.Visible(lastCells[ids.Index])}\". If it is a row of totals, remove it.");
         }
 
         if (spellings.Warning is { } alike) settings.Warn(StationSpellings.Kind, alike);
@@ -198,7 +208,8 @@ internal sealed class TableRecords : IFileRecords
             {
                 settings.Cancellation.ThrowIfCancellationRequested();
                 if (++count % 1024 == 0) progress.Report(describe);
-                yield return row;
+                if (TotalsRows.LabelOf(row.Cells, layout.Station?.Index) is not { } label) yield return row;
+                else settings.Warn(TotalsRows.Kind, $"{layout.Table.Name}:{row.Line}: the row \"{label}\" is skipped, because it has totals and no time.");
             }
         }
         finally

@@ -6,7 +6,7 @@ namespace Analytics.Actors.Tool.Suggest;
 internal sealed class Declaration(string topic)
 {
     /// <summary>The keys that say how the records carry OCPP messages. All views of a topic have the same values.</summary>
-    public static readonly string[] ReadingKeys = ["unwrap", "transform", "format", "chargerPattern", "allowZeroId"];
+    public static readonly string[] ReadingKeys = ["keyFormat", "headerFormat", "unwrap", "transform", "format", "chargerPattern", "allowZeroId"];
 
     private readonly List<string> remarks = [];
     private readonly List<(string Key, DeclaredValue Value, string Why)> keys = [];
@@ -32,6 +32,16 @@ internal sealed class Declaration(string topic)
     public IReadOnlyList<string> Summary { get; set; } = [];
 
     public IReadOnlyList<string> Remarks => remarks;
+
+    /// <summary>The keys for which the sample does not decide between several fields. Such a declaration must not be used as it is.</summary>
+    public List<(string Key, IReadOnlyList<string> Candidates)> OpenChoices { get; } = [];
+
+    /// <summary>Sets a key to null, which no pipeline accepts, and lists the candidates for its value.</summary>
+    public void LeaveOpen(string key, IReadOnlyList<string> candidates, string why)
+    {
+        OpenChoices.Add((key, candidates));
+        Set(key, DeclaredValue.Null, $"{why} Candidates: {string.Join(", ", candidates)}.");
+    }
 
     /// <summary>Adds a comment above the declaration.</summary>
     public void Remark(string what) => remarks.Add(what);

@@ -14,6 +14,8 @@ internal sealed class DeclaredValue
 
     public static DeclaredValue True { get; } = new("true");
 
+    public static DeclaredValue Null { get; } = new("null");
+
     public static DeclaredValue Of(string text) => new(JsonSerializer.Serialize(text, ReadableJson.Compact));
 
     public static DeclaredValue Of(double number) => new(JsonSerializer.Serialize(number));

@@ -17,6 +17,11 @@ internal sealed record DocumentField(string Expression, string Name, Dictionary<
 
     public bool IsHeader => Expression.StartsWith("headers.", StringComparison.Ordinal);
 
+    public bool IsAttribute => Expression.StartsWith("attributes.", StringComparison.Ordinal);
+
+    /// <summary>True for a standard attribute that names what a message is about: the subject of a CloudEvent, or the device of Azure IoT Hub.</summary>
+    public bool IsSubject => IsHeader ? Name is "ce_subject" or "iothub-connection-device-id" : Expression == "attributes.subject";
+
     public bool IsObjectList => Values.Values.Any(list => list.ValueKind == JsonValueKind.Array && list.GetArrayLength() > 0
         && list[0].ValueKind == JsonValueKind.Object);
 

@@ -33,6 +33,9 @@ internal static partial class FieldNameHints
     /// <summary>A field with a rank up to this value may identify something other than a station.</summary>
     public const int Unlikely = 50;
 
+    /// <summary>The rank of a field that is only called <c>id</c> or <c>code</c>.</summary>
+    public const int BareId = 5;
+
     /// <summary>Returns how likely a field identifies the station, or 0 if it does not. A bare id has the lowest rank.</summary>
     public static int StationRank(string path)
     {
@@ -45,7 +48,7 @@ internal static partial class FieldNameHints
         // Both meters and charging sessions have serial numbers.
         var isSerial = device >= 0 && own[0] == Serial;
         if (!isSerial && (!Ids.Contains(own[^1]) || Find(Sessions, words) >= 0)) return 0;
-        return device >= 0 ? 10 + device : own.Count == 1 && !path.Contains('.', StringComparison.Ordinal) ? 5 : 0;
+        return device >= 0 ? 10 + device : own.Count == 1 && !path.Contains('.', StringComparison.Ordinal) ? BareId : 0;
     }
 
     /// <summary>Returns the rank of the device kind if the field identifies one of a station's devices; otherwise -1.</summary>

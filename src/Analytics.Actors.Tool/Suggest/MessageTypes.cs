@@ -24,7 +24,8 @@ internal static class MessageTypes
     {
         var documents = sample.Documents;
         var candidates = sample.Fields
-            .Where(field => (field.IsInValue || field.IsHeader) && field.IsScalar && field.Values.Count >= documents.Count * 0.9)
+            .Where(field => (field.IsInValue || field.IsHeader || field.IsAttribute) && field.IsScalar && !field.IsSubject)
+            .Where(field => field.Values.Count >= documents.Count * 0.9)
             .Where(field => field.Distinct is > 1 and <= TypesMax and var distinct && distinct < field.Values.Count)
             .Where(field =>
                 FieldNameHints.StationRank(field.Name) == 0 && !ChargingHints.IsGun(field.Name) && !ChargingHints.IsStatus(field.Name))
@@ -43,13 +44,28 @@ internal static class MessageTypes
                 && types.Exists(type => ChargingHints.IsStop(type.Name!))) return types;
         }
 
-        return [new MessageType(null, null, documents)];
+        return OfOneOf(sample) ?? [new MessageType(null, null, documents)];
     }
 
     public static bool NamesMeasurement(MessageType type) =>
         type is { Name: { } name, Measurement: not null } && FieldNameHints.Plain(name) is var plain
         && (ChargingHints.IsPower(name.Replace('.', '_')) || ChargingHints.IsEnergy(name.Replace('.', '_'))
             || plain is "status" or "state");
+
+    // In a oneof of Protobuf, each record has exactly one of several nested messages, whose name is its type.
+    private static List<MessageType>? OfOneOf(RecordSample sample)
+    {
+        var cases = sample.Fields.FindAll(field => field.Expression == $"value.{JmesText.Name(field.Name)}"
+            && field.First.ValueKind == JsonValueKind.Object && field.Values.Count < sample.Documents.Count * 0.9);
+        var records = cases.SelectMany(field => field.Values.Keys).ToList();
+        var areExclusive = records.Distinct().Count() == records.Count && records.Count >= sample.Documents.Count * 0.9;
+        if (cases.Count is < 2 or > TypesMax || !areExclusive) return null;
+        return
+        [
+            .. cases.OrderByDescending(field => field.Values.Count).Select(field =>
+                new MessageType(field.Name, $"{field.Expression} != `null`", [.. field.Values.Keys.Select(index => sample.Documents[index])])),
+        ];
+    }
 
     private static bool HasOwnField(MessageType one, MessageType other) => one.Fields.Exists(field => field.IsInValue
         && field.Values.Count >= one.Documents.Count * 0.8 && !other.Fields.Exists(same => same.Expression == field.Expression));

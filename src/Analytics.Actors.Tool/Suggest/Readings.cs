@@ -11,8 +11,11 @@ internal sealed class Readings
 {
     private const int ItemsMax = 50_000;
 
+    private readonly RecordSample whole;
+
     public Readings(string topic, RecordSample whole, Selection selection, LocalClock clock)
     {
+        this.whole = whole;
         Topic = topic;
         Selection = selection;
         Clock = clock;
@@ -137,6 +140,7 @@ internal sealed class Readings
             found => found != Station && !Keys.Contains(found) && FieldNameHints.StationRank(found.Path) > FieldNameHints.Unlikely)
             .Select(found => $"{found.Path} ({found.Distinct:#,0} distinct)").ToList();
         if (others.Count > 0) doubt += $" Uncertain: the station id could also be {string.Join(" or ", others)}.";
+        if (OpenChoices.TryLeaveStation(declaration, whole, Station)) return declaration;
         declaration.Set("station", path, $"{Station.Distinct:#,0} {(Station.Distinct == 1 ? "station" : "stations")}.{doubt}");
         return declaration;
     }
@@ -164,7 +168,7 @@ internal sealed class Readings
     public void DeclareTime(Declaration declaration, long periodMs)
     {
         if (Time is null) declaration.Remark("Uncertain: no field contains an event time, so the record timestamp is used.");
-        else declaration.Set("time", Time.Path);
+        else if (!OpenChoices.TryLeaveTime(declaration, Times, Time, Items)) declaration.Set("time", Time.Path);
         if (Time is not null) DeclareZone(declaration, Time, periodMs);
     }
 

@@ -7,6 +7,7 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Records.Changes;
 using Analytics.Actors.Core.Records.Lenient;
 using Analytics.Actors.Core.Transforms;
 using Analytics.Actors.Node.Tracing;
@@ -29,24 +30,33 @@ internal sealed class RecordSample
 
     private readonly List<JsonElement> values = [];
 
+    // The attributes of each value's envelope. They are undefined if it has none.
+    private readonly List<JsonElement> attributes = [];
+
     public RecordSample(IEnumerable<RecordedLine> records)
     {
         var bytes = 0L;
+        var connect = new ConnectEnvelopes();
         List<IReadOnlyList<Wrapping>> wrapped = [];
         List<ReadOnlyMemory<byte>> contents = [];
         foreach (var record in records.Where(record => record.IsRecord))
         {
             if ((bytes += record.Value?.Length ?? 0) > BytesMax) break;
             Records.Add(record);
-            var (value, layers) = Inside(record.Value);
+            var (content, layers) = Inside(record.Value, connect);
             if (layers.Count > 0) wrapped.Add(layers);
+            // A deleted row may have only its key.
+            var value = content.Removes ? default : content.Value;
             contents.Add(value);
             values.Add(Parse(value));
+            attributes.Add(content.Envelope.IsEmpty ? default : Parse(Unwrapping.AttributesOf(content.Envelope.Span)));
         }
 
         // A few unusual records do not determine the wrapping of the topic.
         if (wrapped.Count * 5 > Records.Count) Unwrap = wrapped.MaxBy(layers => layers.Count)!;
-        var invalid = Enumerable.Range(0, values.Count).Where(index => values[index].ValueKind == JsonValueKind.Undefined).ToList();
+        if (!IsTable && RecordEncoding.DeletesRows(Records)) Unwrap = [.. Unwrap, Wrapping.Debezium];
+        Encoded = RecordEncoding.Of(Records);
+        var invalid = Enumerable.Range(0, values.Count).Where(index => values[index].ValueKind == JsonValueKind.Undefined && !contents[index].IsEmpty).ToList();
         // A topic may have frames from "send" beside the lines of a shipper.
         var isText = LogLineSuggestion.AreLogLines(invalid.Select(TextAt), values.Count(value => value.ValueKind != JsonValueKind.Array));
         if (isText) Unwrap = [.. Unwrap, Wrapping.Text];
@@ -56,12 +66,21 @@ internal sealed class RecordSample
         string TextAt(int index) => Encoding.UTF8.GetString(contents[index].Span);
     }
 
-    private RecordSample(IReadOnlyList<Wrapping> unwrap) => Unwrap = unwrap;
+    private RecordSample(RecordSample whole)
+    {
+        Unwrap = whole.Unwrap;
+        Encoded = whole.Encoded;
+    }
+
+    public RecordEncoding Encoded { get; }
+
+    /// <summary>True if the records are the changes of a table.</summary>
+    public bool IsTable => Unwrap.Any(Wrappings.IsChangeEvent);
 
     public List<RecordedLine> Records { get; } = [];
 
-    /// <summary>The document <c>{key, headers, value}</c> that a transform reads, for each record.</summary>
-    public IReadOnlyList<JsonElement> Documents => field ??= [.. Records.Zip(values, DocumentOf)];
+    /// <summary>The document <c>{key, headers, attributes, value}</c> that a transform reads, for each record.</summary>
+    public IReadOnlyList<JsonElement> Documents => field ??= [.. Enumerable.Range(0, Records.Count).Select(DocumentOf)];
 
     /// <summary>The fields of <see cref="Documents"/>.</summary>
     public List<DocumentField> Fields { get => field ??= DocumentField.Of(Documents); private init; }
@@ -98,6 +117,7 @@ internal sealed class RecordSample
     /// <param name="readsEntries">True if the declaration has the format <c>log</c>, which reads text itself.</param>
     public void DeclareUnwrap(Declaration declaration, bool readsEntries = false)
     {
+        Encoded.Declare(declaration);
         var layers = Unwrap.Where(layer => !readsEntries || layer != Wrapping.Text).Select(Wrappings.NameOf).ToList();
         if (layers.Count == 0) return;
         declaration.Set("unwrap", layers is [var only] ? DeclaredValue.Of(only) : DeclaredValue.List(layers),
@@ -109,7 +129,7 @@ internal sealed class RecordSample
     {
         if (selection.Transform is not { } text) return this;
         var transform = new Transform(text);
-        var selected = new RecordSample(Unwrap);
+        var selected = new RecordSample(this);
         foreach (var (record, document) in Records.Zip(Documents))
         {
             var json = JsonMarshal.GetRawUtf8Value(document);
@@ -136,18 +156,20 @@ internal sealed class RecordSample
         var objects = Enumerable.Range(0, Documents.Count)
             .Select(index => OcppSuggestion.Unquoted(strings.Values.GetValueOrDefault(index)));
         var parsed = DocumentField.Of(objects).Select(found => found with { Expression = $"{variable}.{found.Expression}" });
-        var extended = new RecordSample(Unwrap) { Fields = [.. Fields.Where(other => other != strings), .. parsed] };
+        var extended = new RecordSample(this) { Fields = [.. Fields.Where(other => other != strings), .. parsed] };
         extended.Records.AddRange(Records);
         extended.values.AddRange(values);
+        extended.attributes.AddRange(attributes);
         return extended;
     }
 
     /// <summary>Returns an undefined element if the text is not JSON.</summary>
     public static JsonElement Parse(string text) => Parse(Encoding.UTF8.GetBytes(text));
 
-    private static JsonElement DocumentOf(RecordedLine record, JsonElement value)
+    private JsonElement DocumentOf(int index)
     {
-        var key = record.Key is null ? null : Encoding.UTF8.GetString(Unwrapping.ValueOfConnect(record.Key).Span);
+        var (record, value) = (Records[index], values[index]);
+        var key = Encoded.KeyOf(record);
         var document = new ArrayBufferWriter<byte>();
         using (var writer = new Utf8JsonWriter(document, ReadableJson.Writer))
         {
@@ -158,8 +180,15 @@ internal sealed class RecordSample
             else writer.WriteStringValue(key);
             writer.WriteStartObject("headers");
             foreach (var header in record.Headers.Where(header => header.Value is not null))
-                writer.WriteString(header.Name, Encoding.UTF8.GetString(header.Value!));
+                writer.WriteString(header.Name, Encoded.HeaderOf(header.Value!));
             writer.WriteEndObject();
+            // The attributes of a change event describe the connector, and not the row.
+            if (!IsTable && attributes.ElementAtOrDefault(index) is { ValueKind: JsonValueKind.Object } envelope)
+            {
+                writer.WritePropertyName("attributes");
+                envelope.WriteTo(writer);
+            }
+
             writer.WritePropertyName("value");
             if (value.ValueKind == JsonValueKind.Undefined) writer.WriteNullValue();
             else writer.WriteRawValue(value.GetRawText(), skipInputValidation: true);
@@ -169,16 +198,18 @@ internal sealed class RecordSample
         return JsonElement.Parse(document.WrittenSpan, new JsonDocumentOptions { MaxDepth = RecordSplitter.DepthMax + 1 });
     }
 
-    private static (ReadOnlyMemory<byte> Value, List<Wrapping> Layers) Inside(ReadOnlyMemory<byte> value)
+    private static (Unwrapping.Content Content, List<Wrapping> Layers) Inside(ReadOnlyMemory<byte> value, ConnectEnvelopes connect)
     {
         List<Wrapping> layers = [];
-        while (layers.Count < LayersMax && Unwrapping.Find(value) is { } layer)
+        var content = new Unwrapping.Content(value);
+        while (layers.Count < LayersMax && !content.Removes && Unwrapping.Find(content.Value) is { } layer && !Unwrapping.IsRepeat(layer, layers))
         {
             layers.Add(layer);
-            value = Unwrapping.Unwrap([layer], value, BytesMax).Value;
+            var inner = Unwrapping.Unwrap([layer], content.Value, BytesMax, connect);
+            content = inner.Envelope.IsEmpty ? inner with { Envelope = content.Envelope } : inner;
         }
 
-        return (value, layers);
+        return (content, layers);
     }
 
     // Repairs malformed JSON the same way as for the records of any topic.

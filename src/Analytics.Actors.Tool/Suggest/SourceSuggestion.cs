@@ -1,6 +1,8 @@
 using System.Text.Json;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Times;
+using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tool.Suggest.Ocpp;
 using Analytics.Actors.Tool.Suggest.Sessions;
 
@@ -16,6 +18,8 @@ internal sealed class SourceSuggestion(string topic, RecordSample sample, LocalC
     public List<Declaration> Declare()
     {
         var declarations = Choose();
+        if (declarations is [var first, ..] && sample.Unwrap is [Wrapping.Debezium] && !sample.Records.Exists(HasSchema))
+            foreach (var advice in RecordEncoding.AdviseTypes(sample.Fields)) first.Remark(advice);
         HashSet<string> existing = [.. settings.Taken], used = [.. existing];
         foreach (var declaration in declarations.OrderBy(declaration => declaration.Priority))
         {
@@ -31,6 +35,8 @@ internal sealed class SourceSuggestion(string topic, RecordSample sample, LocalC
 
         return declarations;
     }
+
+    private static bool HasSchema(RecordedLine record) => Unwrapping.Find(record.Value) == Wrapping.Connect;
 
     private string NameFor(Declaration declaration)
     {
@@ -100,7 +106,7 @@ internal sealed class SourceSuggestion(string topic, RecordSample sample, LocalC
         return [];
     }
 
-    private static Selection Select(MessageType type, DocumentField? list, bool mayUseKey)
+    private Selection Select(MessageType type, DocumentField? list, bool mayUseKey)
     {
         var selection = new Selection { Type = type.Name, Condition = type.Condition, List = list };
         if (type.Name is not null)
@@ -117,24 +123,36 @@ internal sealed class SourceSuggestion(string topic, RecordSample sample, LocalC
         var hasTime = own.Exists(found => FieldProfile.IsTime(found.Name, found.First));
         foreach (var found in outside)
         {
-            var isStation = IsStation(found.Expression);
-            var isNeeded = isStation ? !hasStation
+            var isNeeded = IsStation(found.Expression) ? !hasStation
                 : ChargingHints.IsGun(found.Expression) ? !hasGun
-                : found.IsInValue && !hasTime && FieldProfile.IsTime(found.Name, found.First);
-            var name = found.PlainName == "id"
-                ? string.Join('_', FieldNameHints.Words(found.Expression).TakeLast(2)) : found.Name.Replace('.', '_').Replace('-', '_');
-            if (isNeeded && !selection.Added.Exists(added => added.Name == name))
-                selection = selection.Add(name, found.Expression,
-                    $"Takes {name} from {(found.IsHeader ? "a header" : found.IsInValue ? "outside the list" : "the key")}.");
+                : !hasTime && FieldProfile.IsTime(found.Name, found.First) && (found.IsInValue || FieldNameHints.TimeRank(found.Name) > 0);
+            if (isNeeded) selection = Take(selection, found, NameOf(found));
         }
+
+        // Without a field that is named like a station, a standard subject or the id of a device is the best id.
+        hasStation |= outside.Exists(found => IsStation(found.Expression));
+        var other = outside.Where(found => found.IsSubject || (IsDevice(found) && !own.Exists(IsDevice))).MaxBy(found => found.IsSubject);
+        if (!hasStation && other is not null) return Take(selection, other, other.IsSubject ? "stationId" : NameOf(other));
 
         // A key that repeats a field is that field, not a station id.
         var key = outside.Find(found => found.Expression == "key");
-        return mayUseKey && key is not null && !hasStation && !outside.Exists(found => IsStation(found.Expression))
+        return (mayUseKey || sample.Encoded.KeyLength is not null) && key is not null && !hasStation
             && !type.Fields.Exists(found => found.IsInValue && key.Values.All(value => found.TextAt(value.Key) == value.Value.ToString()))
             ? selection.Add("stationId", "key", "Uncertain: no field contains a station id, so the record key is used.")
             : selection;
     }
+
+    private static Selection Take(Selection selection, DocumentField found, string name)
+    {
+        var origin = found.IsHeader ? "a header" : found.IsAttribute ? "the envelope" : found.IsInValue ? "outside the list" : "the key";
+        return selection.Added.Exists(added => added.Name == name) ? selection : selection.Add(name, found.Expression, $"Takes {name} from {origin}.");
+    }
+
+    private static string NameOf(DocumentField found) => found.PlainName == "id"
+        ? string.Join('_', FieldNameHints.Words(found.Expression).TakeLast(2)) : found.Name.Replace('.', '_').Replace('-', '_');
+
+    private static bool IsDevice(DocumentField found) =>
+        FieldNameHints.StationRank(found.Name) > FieldNameHints.BareId && !ChargingHints.IsGun(found.Name);
 
     private static bool IsStation(string expression) =>
         FieldNameHints.StationRank(expression.Replace("\"", "", StringComparison.Ordinal)) > FieldNameHints.Unlikely;

@@ -83,6 +83,12 @@ internal sealed record SuggestedTopic(
         var sample = new RecordSample(records);
         var declarations = new SourceSuggestion(topic, sample, clock, settings).Declare();
         if (declarations.Count == 0) throw new BadArgumentsException($"{topic}: {ExplainNoObjects(sample)}");
+        if (declarations.SelectMany(declaration => declaration.OpenChoices).Select(choice => $"\"{choice.Key}\"").Distinct().ToList() is [_, ..] open)
+        {
+            throw new BadArgumentsException($"{topic}: the sample does not show which field is the {string.Join(" and the ", open)}. Choose one of the "
+                + $"candidates in this draft. A \"transform\" can take it from the key, a header or an attribute.\n{Write(declarations)}");
+        }
+
         var sessions = declarations.Find(declaration => declaration.PowerSeries is not null);
         if (sessions is null && settings.Choices.AreSessions)
         {

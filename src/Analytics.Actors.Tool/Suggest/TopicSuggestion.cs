@@ -1,5 +1,5 @@
-using System.Text;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Tool.Suggest;
@@ -43,13 +43,14 @@ internal sealed class TopicSuggestion
         selection.Declare(suggestion.declaration);
         suggestion.DeclareEnvelope();
         if (suggestion.form.Station is null) suggestion.DeclareGlobal();
-        else suggestion.DeclareStations();
+        else suggestion.DeclareStations(sample);
         return suggestion.declaration;
     }
 
     private void DeclareEnvelope()
     {
-        if (form.Envelope is [{ Kind: EnvelopeKind.Object }]) return;
+        // A node reads each row of Canal by itself.
+        if (form.Envelope is [{ Kind: EnvelopeKind.Object }] || sample.Unwrap.Contains(Wrapping.Canal)) return;
         var forms = form.Envelope.Select(ValueOf).ToList();
         declaration.Set("envelope", forms is [var only] ? only : DeclaredValue.List(forms),
             form.Envelope[0].Member is null ? "" : "The field that contains the list of items.");
@@ -65,6 +66,12 @@ internal sealed class TopicSuggestion
 
     private void DeclareGlobal()
     {
+        if (sample.Records.Find(record => sample.Encoded.KeyOf(record) is null && record.Key is not null) is { Key: var binary })
+        {
+            declaration.LeaveOpen("station", ["the record key"], $"No field contains a station id.{BinaryText.Advise(binary)}");
+            return;
+        }
+
         var lists = form.Fields.Where(profile => profile.ObjectLists > 0 && !profile.Path.Contains('.', StringComparison.Ordinal))
             .Select(member => DeclaredValue.Of(member.Path)).ToList();
         declaration.Set("scope", "global", KeyHint is { } keys ? $"Uncertain: no field contains a station id{keys}."
@@ -78,12 +85,13 @@ internal sealed class TopicSuggestion
         if (fields is not null) declaration.Set("fields", fields);
     }
 
-    private void DeclareStations()
+    private void DeclareStations(RecordSample whole)
     {
         var station = form.Station!;
         var others = form.Fields.Where(
             profile => profile != station && profile.IsScalar && FieldNameHints.StationRank(profile.Path) > FieldNameHints.Unlikely)
             .Select(profile => $"{profile.Path} ({profile.Distinct:#,0} distinct)").ToList();
+        if (OpenChoices.TryLeaveStation(declaration, whole, station)) return;
         declaration.Set("station", station.Path,
             $"{byStation.Count:#,0} {(byStation.Count == 1 ? "station" : "stations")}. The field is present {Share(station.Count)}."
                 + (others.Count > 0 ? $" Uncertain: the station id could also be {string.Join(" or ", others)}." : "")
@@ -101,13 +109,14 @@ internal sealed class TopicSuggestion
 
     // A gateway may put the station id into the record key, because a charger's messages do not contain it.
     private string? KeyHint =>
-        sample.Records.Select(record => record.Key).OfType<byte[]>().Select(Encoding.UTF8.GetString).Distinct().Take(3)
+        sample.Records.Select(sample.Encoded.KeyOf).OfType<string>().Distinct().Take(3)
             .ToList() is { Count: > 1 } keys
             ? $", but the record keys may be station ids: {string.Join(", ", keys)}"
             : null;
 
     private void DeclareTime(long periodMs)
     {
+        if (OpenChoices.TryLeaveTime(declaration, form.Fields.Where(profile => profile.Times > profile.Count * 0.8), time!, form.Items)) return;
         var zone = ZoneSuggestion.Infer(sample, form.Items, time!, periodMs, clock);
         declaration.Set("time", time!.Path, $"The event time. The field is present {Share(time.Count)}.{zone.Doubt}");
         zone.Declare(declaration, remarkIfUnknown: false);

@@ -28,7 +28,8 @@ class Run:
 
     def uploads(self, module: str) -> List[Dict[str, Any]]:
         """What went to the module's output topic. For a module with a batch handler, these are the handler's return values."""
-        return [effect["value"] for effect in self.effects if effect["event"] == "upload" and effect.get("handler", effect["value"].get("module")) == module]
+        uploads = [effect for effect in self.effects if effect["event"] == "upload"]
+        return [effect["value"] for effect in uploads if effect.get("handler", effect.get("single", effect["value"]).get("module")) == module]
 
     def results(self, module: str) -> List[Dict[str, Any]]:
         """The module's results, a station each, ``station_id`` included. For a module with a batch handler, these are the handler's inputs."""
@@ -38,7 +39,7 @@ class Run:
             if effect["event"] == "handler" and effect["module"] == module and (effect["batch"], effect["revision"]) not in handled:
                 handled.add((effect["batch"], effect["revision"]))
                 found += effect["results"]
-            elif effect["event"] == "upload" and "handler" not in effect and (upload := effect["value"]).get("module") == module:
+            elif effect["event"] == "upload" and "handler" not in effect and (upload := effect.get("single", effect["value"])).get("module") == module:
                 found += upload.get("stations", upload.get("results", [upload.get("output")]))
         return found
 

@@ -32,7 +32,7 @@ public sealed class ReliabilityFigureTests
         var result = new ReliabilityCalls(new ReliabilitySettings("uk")).Call(401 * Day + 50, timeline)!;
         ((string)result["date"]!).ShouldBe("2026-11-29");
         foreach (var (period, days, down) in new[] { ("day", 1, 96), ("last30Days", 30, 120), ("last12Months", 365, 126), ("calendarYear", 333, 124) })
-            ((int)result[period]!["observedMinutes"]!, (int)result[period]!["downMinutes"]!).ShouldBe((days * Day, down), period);
+            ((double)result[period]!["observedMinutes"]!, (double)result[period]!["downMinutes"]!).ShouldBe((days * Day, down), period);
     }
 
     [Fact]
@@ -41,11 +41,11 @@ public sealed class ReliabilityFigureTests
         // The 26th of October has 25 hours in Berlin.
         var calls = new ReliabilityCalls(zone: "Europe/Berlin");
         calls.Call(22 * 60 - 1, "0 available").ShouldBeNull();
-        ((int)calls.Call(22 * 60, "0 available")!["day"]!["observedMinutes"]!).ShouldBe(22 * 60);
+        ((double)calls.Call(22 * 60, "0 available")!["day"]!["observedMinutes"]!).ShouldBe(22 * 60);
         calls.Call(22 * 60 - 5, "0 available").ShouldBeNull("the view's time has fallen back");
         calls.Call(47 * 60 - 1, "0 available").ShouldBeNull();
         var result = calls.Call(47 * 60, "0 available")!;
-        ((string)result["date"]!, (int)result["day"]!["observedMinutes"]!).ShouldBe(("2025-10-26", 25 * 60));
+        ((string)result["date"]!, (double)result["day"]!["observedMinutes"]!).ShouldBe(("2025-10-26", 25 * 60));
     }
 
     [Fact]
@@ -99,7 +99,7 @@ public sealed class ReliabilityFigureTests
         ];
         var calls = new ReliabilityCalls(new ReliabilitySettings(Excluded: excluded)) { NameOf = index => ((string[])["A/1", "A/2", "B/1", "B/2"])[index] };
         var guns = calls.Call(Day, Mixed, Mixed, Mixed, Mixed)!["guns"]!.AsArray();
-        guns.Select(gun => (int)gun!["day"]!["excludedMinutes"]!).ShouldBe([30, 20, 50, 60]);
+        guns.Select(gun => (double)gun!["day"]!["excludedMinutes"]!).ShouldBe([30, 20, 50, 60]);
         Figures(guns[2]!["day"]).ShouldBe((Math.Round((1_400 - (350 - 50)) / 1_400.0, 6), Day, 350, 50, 40));
     }
 
@@ -115,8 +115,8 @@ public sealed class ReliabilityFigureTests
         var port = result["ports"]!.AsArray().ShouldHaveSingleItem()!;
         port["guns"]!.ToJsonString().ShouldBe("""["A/1","A/2"]""");
         Figures(port["day"]).ShouldBe((Math.Round(1_240 / 1_340.0, 6), Day, 100, 0, 100));
-        ((int)result["guns"]![0]!["day"]!["downMinutes"]!).ShouldBe(300);
-        ((int)result["day"]!["observedMinutes"]!, (int)result["day"]!["downMinutes"]!).ShouldBe((3 * Day, 140));
+        ((double)result["guns"]![0]!["day"]!["downMinutes"]!).ShouldBe(300);
+        ((double)result["day"]!["observedMinutes"]!, (double)result["day"]!["downMinutes"]!).ShouldBe((3 * Day, 140));
     }
 
     [Fact]
@@ -147,7 +147,7 @@ public sealed class ReliabilityFigureTests
     {
         var settings = new ReliabilitySettings("uk", OpeningHours: [new(from, to, weekday is null ? null : [weekday])]);
         var figures = new ReliabilityCalls(settings, "Europe/London").Call((day + 1) * Day + 60, "0 faulted")!["day"]!;
-        ((int)figures["observedMinutes"]!, (int)figures["downMinutes"]!).ShouldBe((minutes, minutes));
+        ((double)figures["observedMinutes"]!, (double)figures["downMinutes"]!).ShouldBe((minutes, minutes));
         ((double?)figures["uptime"]).ShouldBe(minutes == 0 ? null : 0.0);
     }
 
@@ -161,7 +161,7 @@ public sealed class ReliabilityFigureTests
         // The fault lasts from 18:00 to 19:00 UTC, which is after closing time in summer.
         var calls = new ReliabilityCalls(new ReliabilitySettings("uk", OpeningHours: [new("07:00", "19:00")]), "Europe/London");
         var result = calls.Call((day + 1) * Day + 60, $"0 available, {day * Day + 18 * 60} faulted, {day * Day + 19 * 60} available")!;
-        ((int)result["day"]!["downMinutes"]!).ShouldBe(downMinutes);
+        ((double)result["day"]!["downMinutes"]!).ShouldBe(downMinutes);
     }
 
     [Theory]
@@ -175,7 +175,7 @@ public sealed class ReliabilityFigureTests
             new("00:00", "01:00", Charger: "B"),
         ];
         var calls = new ReliabilityCalls(new ReliabilitySettings("uk", OpeningHours: hours)) { NameOf = index => index == 0 ? "A/1" : "B/1" };
-        calls.Call(Day, "0 available", "0 available")!["guns"]!.AsArray().Select(gun => (int)gun!["day"]!["observedMinutes"]!)
+        calls.Call(Day, "0 available", "0 available")!["guns"]!.AsArray().Select(gun => (double)gun!["day"]!["observedMinutes"]!)
             .ShouldBe([minutes, 60]);
     }
 

@@ -53,7 +53,7 @@ public class StationGuidanceTests
     {
         var module = new StationGuidance(new GuidanceSettings(new Dictionary<string, string> { ["01"] = "available", ["255"] = "faulted" }));
         var result = module.Call(JsonInput.Of($$"""{"status": {{status}} }"""), CancellationToken.None).Element();
-        (result?.GetProperty("score").GetInt32()).ShouldBe(score);
+        (result?.GetProperty("score").GetDouble()).ShouldBe(score);
     }
 
     [Fact]

@@ -55,6 +55,9 @@ internal static class JsonBytes
         return to;
     }
 
+    /// <summary>Appends a time in Unix seconds. It always has a fraction, so that its JSON type does not depend on its value.</summary>
+    public static PooledBuffer AddSeconds(this PooledBuffer to, long timeMs) => to.AddNumber(timeMs / 1000.0).Add(timeMs % 1000 == 0 ? ".0"u8 : []);
+
     /// <summary>Appends a finite number. Most values are seconds with millisecond precision, so they skip the search for the shortest digits.</summary>
     public static PooledBuffer AddNumber(this PooledBuffer to, double number)
     {

@@ -88,6 +88,9 @@ internal abstract class DeviceWindow(WindowContext context) : INamed
 
     public abstract bool IsEmpty { get; }
 
+    /// <summary>The rows of a window whose topic has <see cref="TopicConfiguration.RowsOf"/>.</summary>
+    public virtual TableState Table => throw new InvalidOperationException($"The window {Topic.Name} keeps no rows.");
+
     /// <summary>When a held item is due, or <see cref="DueTimes.Never"/>.</summary>
     public abstract long DueMs { get; }
 
@@ -95,10 +98,10 @@ internal abstract class DeviceWindow(WindowContext context) : INamed
     public virtual long FinalUntilMs => 0;
 
     /// <summary>Takes one item of a record. Returns false if the item was skipped because nothing needs it.</summary>
-    public abstract bool Receive(ReadOnlyMemory<byte> item, in ItemOrigin origin, IDeviceOutput output, long nowMs);
+    public virtual bool Receive(ReadOnlyMemory<byte> item, in ItemOrigin origin, IDeviceOutput output, long nowMs) => false;
 
     /// <summary>Delivers or rejects the held items that are due.</summary>
-    public abstract void TimePassed(IDeviceOutput output, long nowMs);
+    public virtual void TimePassed(IDeviceOutput output, long nowMs) { }
 
     /// <summary>
     /// Moves the state of the views with timers to the stations that the pipeline and the lookups name now. It runs before the window's

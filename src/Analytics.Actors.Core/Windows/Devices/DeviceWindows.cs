@@ -108,7 +108,12 @@ internal sealed class DeviceWindows(WindowContexts contexts)
     private DeviceWindow Create(TopicConfiguration topic)
     {
         var context = contexts.Of(topic);
-        var window = topic.Lookup is null ? topic.Protocol.CreateDeviceWindow(context) : new LookupWindow(context);
+        var window = topic switch
+        {
+            { RowsOf: not null } => new TableWindow(context),
+            { Lookup: not null } => new LookupWindow(context),
+            _ => topic.Protocol.CreateDeviceWindow(context),
+        };
         windows.Set(window);
         return window;
     }

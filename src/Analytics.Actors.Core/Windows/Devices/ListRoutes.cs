@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Windows.Tables;
 
 namespace Analytics.Actors.Core.Windows.Devices;
 
@@ -13,7 +14,7 @@ internal static class ListRoutes
         IDeviceOutput output)
     {
         output.Forward(station, topic, item, origin);
-        var code = DeviceCode.Of(topic, item);
+        var code = DeviceCode.Of(topic, RowChanges.IsChange(item) ? RowChanges.FirstOf(item.ToArray()).Span : item);
         if (code.IsEmpty) return false;
         if (station != present)
         {

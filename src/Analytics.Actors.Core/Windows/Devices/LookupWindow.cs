@@ -6,6 +6,7 @@ using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Times;
+using Analytics.Actors.Core.Windows.Tables;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Windows.Devices;
@@ -81,6 +82,7 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
     {
         var entry = LookupItems.Read(item);
         if (entry.Listed.Count > 0) List(entry.Listed);
+        else if (item.Span.SequenceEqual(LookupItems.EndOfList)) RemoveListed(origin, output);
         else if (item.IsEmpty) RemoveAll(origin, output);
         else if (entry.IsConditional) Assign("", entry.Owner, origin.TimestampMs);
         else Assign(entry.Station, entry.Station.Length > 0 ? entry.Owner : "", StartOf(entry.Owner, origin, output.Device));
@@ -191,6 +193,11 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
         // The id of a list can equal the id of a device that another list has assigned.
         if (state.Listed.Count == 0 || state.Assignments.LastOrDefault(known => known.Station.Length > 0)?.Owner == output.Device)
             Assign("", "", StartOf(output.Device, origin, output.Device));
+        RemoveListed(origin, output);
+    }
+
+    private void RemoveListed(in ItemOrigin origin, IDeviceOutput output)
+    {
         foreach (var device in state.Listed) output.Forward(device, Topic, LookupItems.Removal(output.Device), origin);
         IsDirty |= state.Listed.Count > 0;
         state.Listed.Clear();
@@ -215,6 +222,12 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
 
     private void Forward(string station, TopicConfiguration topic, ReadOnlySpan<byte> item, in ItemOrigin origin, IDeviceOutput output)
     {
+        if (RowChanges.IsChange(item))
+        {
+            ForwardChange(station, topic, RowChanges.Read(item), origin, output);
+            return;
+        }
+
         if (topic is { View: null, Grid: not null }) item = WithDevice(topic, item, output.Device);
         if (topic.Grid is { IsSampled: true })
         {
@@ -237,6 +250,23 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
         {
             output.Forward(station, topic, item, origin);
         }
+    }
+
+    private void ForwardChange(string station, TopicConfiguration topic, RowChange change, in ItemOrigin origin, IDeviceOutput output)
+    {
+        foreach (var versions in topic.Grid is null ? [] : new[] { change.Items, change.Before })
+            for (var index = 0; index < versions.Count; index++) versions[index] = ByteString.CopyFrom(WithDevice(topic, versions[index].Span, output.Device));
+        var item = RowChanges.ToItem(change);
+        if (topic.Shape != ShapeKind.Devices || change.Items.Count == 0) output.Forward(station, topic, item, origin);
+        else IsDirty |= ListRoutes.Forward(state.Routes, station, StationAt(output.Device, long.MaxValue), topic, item, origin, output);
+        foreach (var sample in topic.Grid is { IsSampled: true } ? change.Items : []) Forward(station, topic, sample.Span, origin, output);
+
+        // The row may have arrived while the device belonged to another station. The readings of a grid stay there when their row is updated.
+        if (change.Key.IsEmpty || (change.Items.Count > 0 && topic.Grid is not null)) return;
+        var end = change.Kind == RowChange.Types.Kind.Withdraw ? change
+            : new RowChange { Kind = RowChange.Types.Kind.Tombstone, Key = change.Key, Table = change.Table, Before = { change.Before } };
+        foreach (var other in state.Assignments.Select(known => known.Station).Distinct().Except([station, ""]))
+            output.Forward(other, topic, RowChanges.ToItem(end), origin);
     }
 
     private void SuspendLeft(in ItemOrigin origin, IDeviceOutput output)
@@ -281,6 +311,9 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
 /// </summary>
 internal static class LookupItems
 {
+    /// <summary>Removes the entries that records with the actor's id as their key have listed, but not the entry of a device with that id.</summary>
+    public static readonly byte[] EndOfList = Write("unlist", []);
+
     /// <summary>Assigns the device to a station, or removes its entry if the station is empty.</summary>
     /// <param name="owner">The key of the lookup record.</param>
     public static byte[] Assignment(string station, string owner) => Write("assign", [station, owner]);

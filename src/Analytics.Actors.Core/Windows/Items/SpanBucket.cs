@@ -36,6 +36,8 @@ internal sealed class SpanBucket(long startMs, long endMs, byte[] saved)
         return entries;
     }
 
+    public void Replace(TopicWindow others) => entries = others;
+
     public void Pack()
     {
         saved = SaveEntries();

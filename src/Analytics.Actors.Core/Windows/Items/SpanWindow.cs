@@ -7,6 +7,7 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Times;
+using Analytics.Actors.Core.Windows.Tables;
 using Analytics.Actors.Core.Windows.Validation;
 
 namespace Analytics.Actors.Core.Windows.Items;
@@ -154,12 +155,7 @@ internal sealed class SpanWindow : TopicWindow
             if (isNew) Drop(span);
         }
 
-        spans.MarkChanged(span.Row);
-        if (span is { ClosedMs: not null, CorrectionDueMs: null })
-        {
-            span.CorrectionDueMs = nowMs + CorrectionGatherMs;
-            corrected.Add(span);
-        }
+        MarkChanged(span, nowMs);
 
         if (timeMs > newestMs)
         {
@@ -169,6 +165,32 @@ internal sealed class SpanWindow : TopicWindow
         }
 
         return true;
+    }
+
+    // A closed span gets a correction.
+    internal override bool TryRetract(ReadOnlyMemory<byte> item, long recordMs, long nowMs)
+    {
+        Context.Times.Begin(recordMs, nowMs);
+        var entryMs = TimeOf(item.Span);
+        Context.Times.TakeWarnings();
+        if (entryMs is not { } timeMs || Find(timeMs) is not { } span) return true;
+        var entries = EntriesOf(span);
+        Context.SpanEntries.Times.ResolvedMs = timeMs;
+        var stored = StoredItems.FormOf(Context.SpanEntries, item, recordMs, nowMs);
+        if (StoredItems.Without(entries, entry => entry == stored) is not { } others) return stored is null;
+        span.Replace(others);
+        if (others.IsEmpty && span.ClosedMs is null) Drop(span);
+        else MarkChanged(span, nowMs);
+        MarkChanged();
+        return true;
+    }
+
+    private void MarkChanged(SpanBucket span, long nowMs)
+    {
+        spans.MarkChanged(span.Row);
+        if (span is not { ClosedMs: not null, CorrectionDueMs: null }) return;
+        span.CorrectionDueMs = nowMs + CorrectionGatherMs;
+        corrected.Add(span);
     }
 
     internal override void LimitTimers(long nowMs)

@@ -37,6 +37,7 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
     private readonly FieldLocator? device = topic.Lookup is null ? null : new FieldLocator(topic.StationPaths);
     private readonly HashSet<uint> keysAhead = [];
     private Handover handover;
+    private bool keepsEmpty;
 
     // For each column, the index of its value in a device sample, or -1.
     private int[]? valueIndexes;
@@ -59,6 +60,20 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
 
     /// <summary>True if a device has repeated the item because it moved to another station.</summary>
     public bool IsHandover => handover.Kind > HandoverKind.Part;
+
+    /// <summary>Reads the keys, the times and the ids of an item's samples, also if it has no values.</summary>
+    public Rejection? ReadIdentities(ReadOnlySpan<byte> item, long recordMs)
+    {
+        keepsEmpty = true;
+        try
+        {
+            return Read(item, recordMs);
+        }
+        finally
+        {
+            keepsEmpty = false;
+        }
+    }
 
     /// <summary>Returns null, or why the item cannot be used.</summary>
     /// <param name="isFirst">False if the previous item belongs to the same record.</param>
@@ -90,7 +105,7 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
             if (keyCount == 0 && !isVersion && !IsHandover) IdentifySession(item, values, recordMs);
             hasValue |= sample.Phase is SamplePhase.End or SamplePhase.Suspend || (layout.TracksTransactions && index >= 0);
             hasAnyValue |= hasValue;
-            if (hasValue || isVersion) Keys.Add(key);
+            if (hasValue || isVersion || keepsEmpty) Keys.Add(key);
             else Samples.RemoveAt(Samples.Count - 1);
         }
 

@@ -59,6 +59,18 @@ internal sealed class SampleSet(SampleBuffers buffers)
         return isChanged;
     }
 
+    /// <summary>Removes the sample with this id, or else with this key and time. Returns false if it is not stored or has been settled.</summary>
+    public bool Remove(string key, Sample sample)
+    {
+        var track = Find(key);
+        if (sample.Id != 0 && byId is not null && byId.Remove(sample.Id, out var known)) (track, sample) = (known.Track, known.Sample);
+        if (track is null || !track.Recent.Remove(sample)) return false;
+        Count--;
+        found = null;
+        foreach (var empty in Tracks.Values.Where(known => known is { Recent.Count: 0, SettledMs: long.MinValue }).ToList()) Tracks.Remove(empty.Key);
+        return true;
+    }
+
     /// <summary>Settles old samples, and drops the keys that have no data in the periods. Returns true if a key was dropped.</summary>
     /// <param name="finalUntilMs">No later sample is settled.</param>
     public bool Settle(in Horizon horizon, long finalUntilMs, in Periods periods)

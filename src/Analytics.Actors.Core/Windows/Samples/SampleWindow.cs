@@ -182,6 +182,50 @@ internal sealed class SampleWindow : TopicWindow
     public override bool Expire(long nowMs)
     {
         if (!MayBeOutdated(nowMs)) return false;
+        Clear();
+        return true;
+    }
+
+    // A settled sample stays in its period.
+    internal override bool TryRetract(ReadOnlyMemory<byte> item, long recordMs, long nowMs)
+    {
+        if (IsEmpty) return true;
+        UseAxis();
+        Context.Times.Begin(recordMs, nowMs);
+        var reader = Context.Samples;
+        reader.ReadIdentities(item.Span, recordMs);
+        Context.Times.TakeWarnings();
+        var (isRemoved, isSettled) = (false, false);
+        for (var index = 0; index < reader.Keys.Count; index++)
+        {
+            var (key, sample) = (reader.Keys[index], reader.Samples[index]);
+            var reachMs = reader.Buffers.ReachOf(sample, reader.Samples.ValuesOf(index));
+            if (samples.Remove(key, sample)) isRemoved = true;
+            else isSettled |= reachMs <= samples.Find(key)?.SettledMs && reachMs >= periods.StartOf(Shown.First);
+        }
+
+        if (isRemoved) FollowRemoval(nowMs);
+        return !isSettled;
+    }
+
+    // The watermark stays, because periods do not reopen.
+    private void FollowRemoval(long nowMs)
+    {
+        if (samples.Tracks.Count == 0)
+        {
+            Clear();
+            return;
+        }
+
+        if (samples.Tracks.Values.All(track => track.SettledMs == long.MinValue)) oldestMs = samples.Tracks.Values.Min(track => track.Recent.OldestMs);
+        grid.Clear();
+        journal.RequireSnapshot();
+        MarkCorrected(nowMs);
+        MarkChanged();
+    }
+
+    private void Clear()
+    {
         samples = new SampleSet(Context.Samples.Buffers);
         newestMs = Never;
         oldestMs = long.MaxValue;
@@ -191,7 +235,6 @@ internal sealed class SampleWindow : TopicWindow
         grid.Clear();
         journal.RequireSnapshot();
         MarkChanged();
-        return true;
     }
 
     public override SmallList<(int Number, byte[]? State)> TakeChangedRows()

@@ -5,6 +5,7 @@ using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Windows.Devices;
+using Analytics.Actors.Core.Windows.Tables;
 using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Engine.Sources;
 
@@ -65,9 +66,10 @@ internal sealed class FirstEntries(ShardSettings settings, ShardId shard)
             for (var index = 0; index < items.Length; index++)
             {
                 if (settings.Pipeline.DeviceWindows.GetValueOrDefault(topics[index]) is not { Lookup: not null } lookup) continue;
-                if (LookupItems.Read(items[index]).Station.Length == 0) continue;
+                var item = RowChanges.FirstOf(items[index]);
+                if (LookupItems.Read(item).Station.Length == 0) continue;
                 var origin = new ItemOrigin(source, record.Offset, routedEvent.Index, RecordTimestamp.Read(record.TimestampMs), record.IsWarm);
-                Add(Encoding.UTF8.GetString(routedEvent.Station.Span), new FirstEntry(lookup, items[index].ToArray(), origin));
+                Add(Encoding.UTF8.GetString(routedEvent.Station.Span), new FirstEntry(lookup, item.ToArray(), origin));
             }
         }
     }

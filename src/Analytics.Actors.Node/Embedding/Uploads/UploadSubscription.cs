@@ -30,7 +30,9 @@ internal sealed class UploadSubscription(NodeHost node, ModuleConfiguration modu
         while (true)
         {
             var record = await consumer.NextAsync(cancellation).ConfigureAwait(false);
-            if (IsRepeat(record)) continue;
+            var rowHeader = record.HeaderOf(Header.Row);
+            if (IsRepeat(record) || rowHeader == Header.DeletedRow) continue;
+            if (rowHeader is not null) record = record with { Value = ResultRows.ToSingle(record.Value, rowHeader).ToArray() };
             if (bind(record) is { } upload) yield return upload;
             else ReportSkipped(record);
         }

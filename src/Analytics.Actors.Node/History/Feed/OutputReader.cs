@@ -3,6 +3,7 @@ using System.Threading.Channels;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.History.Journal;
 using Analytics.Actors.Node.LogEvents;
@@ -113,7 +114,10 @@ internal sealed class OutputReader : IAsyncDisposable
         foreach (var (index, record) in run.Records.Index())
         {
             bytes += record.Value.Length;
-            if (UploadParser.Parse(record, FetchedRecord.Find(run.Headers![index], Engine.Outputs.Header.ResultId)) is { } upload)
+            var rowHeader = FetchedRecord.Find(run.Headers![index], Header.Row);
+            if (rowHeader == Header.DeletedRow) continue;
+            var standard = record with { Value = ResultRows.ToSingle(record.Value, rowHeader) };
+            if (UploadParser.Parse(standard, FetchedRecord.Find(run.Headers[index], Header.ResultId)) is { } upload)
             {
                 results.AddRange(upload);
                 continue;

@@ -25,7 +25,8 @@ internal sealed class OutputRecords(NodeObserver observer, TimeProvider time)
         var begun = time.GetTimestamp();
         observer.SendBegins();
         CrashPoint.Reached(CrashPoint.OutboxBeforeSend);
-        producer.Send(entry.Destination, entry.Key, entry.Value, CollectionsMarshal.AsSpan(headers), timestampMs, outcome =>
+        var value = entry.Value.Length == 0 ? default(ReadOnlyMemory<byte>?) : entry.Value;
+        producer.Send(entry.Destination, entry.Key, value, CollectionsMarshal.AsSpan(headers), timestampMs, outcome =>
         {
             observer.SendEnded(entry.Destination.Topic, time.GetElapsedTime(begun), outcome.Result == SendResult.Sent);
             if (outcome.Result == SendResult.Sent) CrashPoint.Reached(CrashPoint.OutboxSent);

@@ -8,6 +8,7 @@ using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Modules.States;
+using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Node.Workers.Output;
 
 namespace Analytics.Actors.Node.Modules.Plain;
@@ -30,8 +31,9 @@ internal static class ResultSerializer
         IncludeFields = true,
         Converters =
         {
-            new NumberWriter<double>((json, number) => json.WriteNumberValue(number)),
-            new NumberWriter<float>((json, number) => json.WriteNumberValue(number)),
+            new NumberWriter<double>(),
+            new NumberWriter<float>(),
+            new NumberWriter<decimal>(),
             new MatrixWriter(),
             new EnumNames(JsonNamingPolicy.CamelCase),
         },
@@ -150,7 +152,7 @@ internal static class ResultSerializer
         }
     }
 
-    private sealed class NumberWriter<T>(Action<Utf8JsonWriter, T> write) : JsonConverter<T>
+    private sealed class NumberWriter<T> : JsonConverter<T>
         where T : INumber<T>
     {
         public override T Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) => throw new NotSupportedException();
@@ -158,7 +160,7 @@ internal static class ResultSerializer
         public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options)
         {
             if (T.IsInfinity(value)) NoteLoss("is infinite, and becomes null. Return a finite number, NaN or null");
-            if (T.IsFinite(value)) write(writer, value);
+            if (T.IsFinite(value)) writer.WriteFraction(value);
             else writer.WriteNullValue();
         }
     }

@@ -110,7 +110,7 @@ internal sealed class RecordsCommand
 
     private static TopicTail<RecordLine> TailOf(KafkaTarget target, string topic, Func<LogRecord, LogRecord?> take) =>
         new(target.Kafka, target.Group, "records", topic, (record, headers) =>
-            take(record with { Headers = RecordHeader.AsText(headers) }) is { } wanted ? RecordLine.Of(wanted, headers) : null);
+            take(record with { Headers = RecordHeader.AsPairs(headers) }) is { } wanted ? RecordLine.Of(wanted, headers) : null);
 
     private static string ExplainEmpty(TopicTail<RecordLine> tail, string topic, long? sinceMs, bool isTruncated)
     {

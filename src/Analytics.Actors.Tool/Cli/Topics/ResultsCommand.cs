@@ -86,7 +86,8 @@ internal sealed class ResultsCommand
         await using var reader = new TopicTail<ModuleUpload>(
             target.Kafka, target.Group, "results", configured.OutputTopic,
             (record, headers) => range.Contains(record.TimestampMs)
-                && ModuleUpload.Read(record, FetchedRecord.Find(headers, Header.Batch), FetchedRecord.Find(headers, Header.Revision)) is { } upload
+                && record with { Value = ResultRows.ToSingle(record.Value, FetchedRecord.Find(headers, Header.Row)) } is var standard
+                && ModuleUpload.Read(standard, FetchedRecord.Find(headers, Header.Batch), FetchedRecord.Find(headers, Header.Revision)) is { } upload
                 && upload.IsRecomputed == isRecomputed
                 ? only is null ? upload : upload.Of(only)
                 : null);

@@ -29,7 +29,7 @@ public class SharedSourceTests
     {
         var record = new LogRecord(Raw, 0, CoreNode.StartMs, Bytes("5"), key is null ? default(ReadOnlyMemory<byte>?) : Bytes(key))
         {
-            Headers = [new("site-id", "S1"), new("empty", null)],
+            Headers = [new("site-id", Bytes("S1")), new("empty", null)],
         };
         var routed = Route(Routing(PipelineOf("{stationId: headers.\"site-id\", key: key, at: timestamp, n: value}")), record);
         Encoding.UTF8.GetString(routed.Events.Items[0].Span).ShouldBe($$"""{"stationId":"S1","key":{{expected}},"at":{{CoreNode.StartMs}},"n":5}""");
@@ -177,11 +177,11 @@ public class SharedSourceTests
     public void A_dead_letter_preserves_the_key_the_headers_and_the_value(string? key, string value)
     {
         var record = new LogRecord(Raw, 0, 0, Convert.FromHexString(value));
-        if (key is not null) record = record with { Key = Bytes(key), Headers = [new("site", "S2"), new("empty", null)] };
+        if (key is not null) record = record with { Key = Bytes(key), Headers = [new("site", Bytes("S2")), new("empty", null)] };
         var replayed = RecordDocument.FromDeadLetter(new LogRecord(Raw, 0, 0, RecordDocument.ForDeadLetter(record)));
         Convert.ToHexString(replayed.Value.Span).ShouldBe(value);
         (replayed.Key is { } bytes ? Encoding.UTF8.GetString(bytes.Span) : null).ShouldBe(key);
-        (replayed.Headers ?? []).ShouldBe(record.Headers ?? []);
+        JsonSerializer.Serialize(replayed.Headers ?? []).ShouldBe(JsonSerializer.Serialize(record.Headers ?? []));
     }
 
     [Fact]

@@ -76,7 +76,7 @@ public class BatchTests
         var node = new CoreNode(OneModule("\"batch\": \"none\"")).Module("m", call => call.Station == "S2" ? Nothing : Result("""{"x":1}"""));
         node.Produce(Meters, Values(1, "S1", "S2"));
         node.Upload("m").ToJsonString().ShouldBe(
-            """{"station_id":"S1","module":"m","output":{"x":1},"timestamp":1763000000,"version":null,"pipeline_version":0,"record_timestamp":1763000000}""");
+            """{"station_id":"S1","module":"m","output":{"x":1},"timestamp":1763000000.0,"version":null,"pipeline_version":0,"record_timestamp":1763000000.0}""");
         var entry = node.Logs("MODULE-OUTPUT-M").ShouldHaveSingleItem();
         entry.Key.ShouldBe("S1"u8.ToArray());
         entry.Headers.Select(header => header.Key).ShouldBe([Header.Origin, Header.Version, Header.PipelineVersion]);

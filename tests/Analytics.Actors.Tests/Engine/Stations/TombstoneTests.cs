@@ -47,10 +47,10 @@ public class TombstoneTests
     {
         var node = new CoreNode(Topics("false"), new CoreNodeOptions { Shards = 4 });
         node.Produce(Meters, Values(1, "S1"));
-        foreach (var key in new[] { null, "", "0", "{}", "[]\n", "{\"a\":1}" }) node.WriteTombstone(Meters, key);
+        foreach (var key in new[] { null, "", "0", "{}", "[]\n" }) node.WriteTombstone(Meters, key);
         node.WriteTombstone(Meters, "S9");
         node.Run();
-        node.Events.OfType<TombstoneIgnored>().Count().ShouldBe(6);
+        node.Events.OfType<TombstoneIgnored>().Count().ShouldBe(5);
         node.DeadLetters.ShouldBeEmpty();
         Enumerable.Range(0, 4).Sum(shard => node.Core.Find(new(shard))!.StationCount).ShouldBe(1, "a station that nobody knows does not come into being");
         Windows(node).ShouldBe(["S1 METERS"]);

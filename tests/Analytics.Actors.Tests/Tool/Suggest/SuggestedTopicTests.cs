@@ -74,11 +74,13 @@ public class SuggestedTopicTests
     }
 
     [Fact]
-    public void A_station_id_that_appears_only_in_the_key_is_flagged_as_uncertain()
+    public void A_station_id_that_appears_only_in_the_key_is_listed_as_a_candidate()
     {
         var records = Records("MeterValues", 20, (number, atMs) => $$"""{"connectorId":1,"meterValue":[{"timestamp":"{{Utc(atMs)}}"}]}""");
-        var (text, _, _) = Propose("MeterValues", [.. records.Select((record, number) => record with { Key = Encoding.UTF8.GetBytes($"CP{number % 4}") })]);
-        text.ShouldContain("Uncertain: no field name suggests a station id, but the record keys may be station ids: CP0, CP1, CP2");
+        var refusal = Should.Throw<BadArgumentsException>(
+            () => Propose("MeterValues", [.. records.Select((record, number) => record with { Key = Encoding.UTF8.GetBytes($"CP{number % 4}") })]));
+        refusal.Message.ShouldContain("Candidates: key (4 distinct).");
+        refusal.Message.ShouldContain("\"station\": null");
     }
 
     [Fact]
