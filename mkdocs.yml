@@ -40,6 +40,7 @@ nav:
           - raw-telemetry.md
           - past-data.md
           - kafka.md
+          - databases.md
       - Modules:
           - modules.md
           - http-service.md
@@ -83,6 +84,7 @@ nav:
           - reference/formats.md
       - Data:
           - reference/topic-rules.md
+          - reference/change-events.md
           - reference/record-order.md
           - reference/telemetry.md
           - reference/table-formats.md

@@ -13,7 +13,7 @@ internal static class CommandLine
 {
     private const string Workloads =
         "[--telemetry | --forecasts | --warm | --handlers | --liveness | --reliability | --sessions | --transactions | --backlog | --timestamps "
-        + "| --outages | --models | --mirrors | --uploads | --billing | --control]";
+        + "| --outages | --models | --mirrors | --uploads | --billing | --control | --tables]";
 
     private const string Usage = $"--seeds N [--seed S] [--minutes M] [--nodes K] [--bug NAME] {Workloads} [--all] "
         + "| --torture [--seeds N] [--seed S] "
@@ -23,7 +23,7 @@ internal static class CommandLine
     private const int RepeatEvery = 50;
 
     // Each of the other workloads runs for one seed in this many, in addition to the standard workload.
-    private const int WorkloadEvery = 16;
+    private static readonly int WorkloadEvery = Enum.GetValues<WorkloadKind>().Length - 1;
 
     public static int Run(string[] args)
     {
@@ -186,7 +186,7 @@ internal static class CommandLine
         {
             yield return Workload is { } selected ? () => MakeBug() with { Workload = selected } : MakeBug;
             var additional = (WorkloadKind)((seed % WorkloadEvery) + 1);
-            if (Workload is null && Bug is null && Enum.IsDefined(additional)) yield return () => PlantedBug.None with { Workload = additional };
+            if (Workload is null && Bug is null) yield return () => PlantedBug.None with { Workload = additional };
         }
 
         public static Options Read(string[] args)
@@ -209,7 +209,7 @@ internal static class CommandLine
                     "--torture" => options with { Tortures = true },
                     "--telemetry" or "--forecasts" or "--warm" or "--handlers" or "--liveness" or "--reliability" or "--sessions"
                         or "--transactions" or "--backlog" or "--timestamps" or "--outages" or "--models" or "--mirrors" or "--uploads"
-                        or "--billing" or "--control" =>
+                        or "--billing" or "--control" or "--tables" =>
                         options with { Workload = Enum.Parse<WorkloadKind>(name[2..], ignoreCase: true) },
                     "--all" => options with { ShowsAll = true },
                     "--bug" => options with { Bug = Value() is { } bug && PlantedBugs.Find(bug) is not null

@@ -8,7 +8,7 @@ namespace Analytics.Actors.Simulation;
 internal enum WorkloadKind
 {
     Standard, Telemetry, Warm, Handlers, Forecasts, Liveness, Reliability, Sessions, Transactions, Backlog, Timestamps, Outages, Models, Mirrors, Uploads,
-    Billing, Control,
+    Billing, Control, Tables,
 }
 
 internal enum Verdict { Right = 0, Crash = 3, WrongData = 4, NoProgress = 5 }
@@ -44,6 +44,7 @@ internal static class Simulator
         WorkloadKind.Mirrors => MirrorSimulator.Run(seed, bug, nodes, keepsHistory),
         WorkloadKind.Uploads => UploadSimulator.Run(seed, bug, nodes, keepsHistory),
         WorkloadKind.Control => ControlSimulator.Run(seed, bug, nodes, keepsHistory),
+        WorkloadKind.Tables => TableSimulator.Run(seed, bug, nodes, keepsHistory),
         WorkloadKind.Billing => BillingSimulator.Run(seed, bug, nodes, keepsHistory),
         _ => RunStandard(seed, bug, nodes, keepsHistory),
     };

@@ -43,6 +43,7 @@ public class ManualCommandTests
     [InlineData("docs/migration.md")]
     [InlineData("docs/raw-telemetry.md")]
     [InlineData("docs/recipes.md")]
+    [InlineData("docs/databases.md")]
     [InlineData("docs/grid-tutorial.md")]
     [InlineData("docs/http-service.md")]
     [InlineData("docs/log-tutorial.md")]

@@ -136,6 +136,8 @@ internal sealed class SimulatedStore
     /// <summary>Returns a shard's station rows, which hold the pending calls and timers.</summary>
     public IReadOnlyList<EntityState> StationRows(ShardId shard) => Now(store.ReadEntitiesAsync(shard, EntityKind.Station, null, default));
 
+    public IReadOnlyList<EntityState> WindowRows(ShardId shard) => Now(store.ReadEntitiesAsync(shard, EntityKind.Window, null, default));
+
     /// <summary>Returns the positions of all shards as of their last checkpoints.</summary>
     public IReadOnlyList<PartitionPosition> AllPositions() => [.. Now(store.ReadPositionsAsync(default)).Select(position => position.Position)];
 

@@ -20,7 +20,7 @@ internal static class PlantedBugs
         .. StateBugs.All, .. ForecastBugs.All, .. WarmBugs.All, .. HandlerBugs.All, .. ExecutorBugs.All, .. LivenessBugs.All, .. ReliabilityBugs.All,
         .. SessionBugs.All, .. TransactionBugs.All, .. OrderBugs.All, .. TimestampBugs.All, .. OutageBugs.All, .. BatchBugs.All, .. MirrorBugs.All,
         .. UploadBugs.All, .. BillingBugs.All,
-        .. ControlBugs.All,
+        .. ControlBugs.All, .. TableBugs.All,
     ];
 
     public static Func<PlantedBug>? Find(string name) => All.FirstOrDefault(make => make().Name == name);
