@@ -363,17 +363,13 @@ internal sealed class RecordRouting
             {
                 var tooLarge = new Rejection("too-large",
                     $"The station's items total {bytes} bytes, which exceeds the limit of {settings.RecordBytesMax - EnvelopeBytes} bytes (maxRecordBytes).");
-                AddRejected(source,
-                    new RejectedItem(splitEvent.Index, tooLarge, split.Items[splitEvent.FirstItem]) { Station = splitEvent.Station },
-                    into.Events);
+                AddRejected(source, RejectionOf(splitEvent, tooLarge), into.Events);
                 continue;
             }
 
             if (batches?.CanAdd(split.ItemsOf(splitEvent)) == false)
             {
-                var noTime = new RejectedItem(
-                    splitEvent.Index, RecordTimestamp.NoTime, split.Items[splitEvent.FirstItem]) { Station = splitEvent.Station };
-                AddRejected(source, noTime, into.Events);
+                AddRejected(source, RejectionOf(splitEvent, RecordTimestamp.NoTime), into.Events);
                 continue;
             }
 
@@ -386,6 +382,9 @@ internal sealed class RecordRouting
         for (; nextRejection < rejections.Count; nextRejection++) AddRejected(source, rejections[nextRejection], into.Events);
         Group(source, announced, firstEvent, into.Events);
     }
+
+    private RejectedItem RejectionOf(in SplitEvent splitEvent, Rejection reason) =>
+        new(splitEvent.Index, reason, RowChanges.FirstOf(split.Items[splitEvent.FirstItem])) { Station = splitEvent.Station };
 
     // Emits one record per shard, with the shard's station events in their original order.
     private void Group(in Source source, TopicBatches.RecordBatches? batches, int firstEvent, RoutedEvents into)
@@ -444,7 +443,6 @@ internal sealed class RecordRouting
     private void AddRejected(in Source source, RejectedItem rejected, RoutedEvents into)
     {
         AddSortKey(source.DeadLetterShard?.Value ?? ShardOfRejected(source.Record.Partition));
-        if (rejected.Form == RejectedForm.Item) rejected = rejected with { Bytes = RowChanges.FirstOf(rejected.Bytes) };
         var kept = rejected.Bytes.Length <= DeadLetter.KeptBytesMax ? rejected.Bytes : rejected.Bytes[..DeadLetter.KeptBytesMax];
         ref var routedEvent = ref into.Events.Add();
         routedEvent.Station = rejected.Station;

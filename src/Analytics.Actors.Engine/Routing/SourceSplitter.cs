@@ -7,6 +7,7 @@ using Analytics.Actors.Core.Records.Changes;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Transforms;
 using Analytics.Actors.Core.Windows.Devices;
+using Analytics.Actors.Core.Windows.Tables;
 using Analytics.Actors.Engine.Routing.Tables;
 
 namespace Analytics.Actors.Engine.Routing;
@@ -22,6 +23,7 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
     // Each rejected item of a result becomes a dead letter, which takes far more memory than the item.
     private const int RejectedItemsMax = 10_000;
 
+    private static readonly Rejection NotAFrame = new("not-json", "The frame begins with a control character.");
     private static readonly FieldLocator StationOfEntry = new([LookupReader.StationField]);
 
     private readonly RecordTransforms transforms = new(source.Readers, recordBytesMax, new MemoryBudget(sharedMemory));
@@ -290,6 +292,8 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
     private void Add(TopicConfiguration reader, ReadOnlyMemory<byte> station, ReadOnlyMemory<byte> item)
     {
         if (row is { } derived) derived.Items.Add((station, item));
+        // A frame is the only item that has not been parsed yet.
+        else if (reader.Views.Count > 0 && RowChanges.IsChange(item.Span)) RejectRecord(reader, NotAFrame);
         else Add(reader.Name, station, item);
     }
 
@@ -304,7 +308,9 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
     // A record with several rows becomes at most one dead letter per reader.
     private void RejectRecord(TopicConfiguration reader, Rejection reason)
     {
-        if (row is { } derived) row = derived with { HasFailed = true };
+        // A new version without a station has no items, so it ends the previous version. After another failure, that version stays.
+        var hasNoStation = row is { IsQuiet: false } && reason.Code is "no-id" or "invalid-id";
+        if (row is { } derived && !hasNoStation) row = derived with { HasFailed = true };
         if (current.IsRejected || row is { IsQuiet: true }) return;
         current.IsRejected = true;
         Reject(reader, new RejectedItem(0, reason, RecordDocument.ForDeadLetter(current.Fetched), RejectedForm.Record));

@@ -18,7 +18,7 @@ internal sealed class ExpiryScan
     private readonly long passPauseMs;
     private string? after;
     private int pages;
-    private bool isPageWanted, isPagePending;
+    private bool isPageWanted, isPagePending, isRepeatWanted;
 
     public ExpiryScan(PipelineConfiguration pipeline, long nowMs)
     {
@@ -40,14 +40,11 @@ internal sealed class ExpiryScan
         DueMs = isNeeded ? null : nowMs + passPauseMs;
     }
 
-    /// <summary>Begins a whole pass soon, because a truncation has outdated stored rows.</summary>
-    public void Restart(long nowMs)
+    /// <summary>Begins a whole pass soon, because a truncation has outdated stored rows. A running pass ends first, so it always reaches the end.</summary>
+    public void Repeat(long nowMs)
     {
-        after = null;
-        pages = 0;
-        isPageWanted = false;
-        isPagePending = false;
-        DueMs = nowMs + PagePauseMs;
+        isRepeatWanted = isPagePending || after is not null;
+        if (!isRepeatWanted && !isPageWanted) DueMs = nowMs + PagePauseMs;
     }
 
     public void ClockSetBack(long byMs) => DueMs -= byMs;
@@ -77,7 +74,8 @@ internal sealed class ExpiryScan
         else
         {
             after = null;
-            DueMs = nowMs + Math.Max(passPauseMs, PausePerPass * pages * PagePauseMs);
+            DueMs = nowMs + (isRepeatWanted ? PagePauseMs : Math.Max(passPauseMs, PausePerPass * pages * PagePauseMs));
+            isRepeatWanted = false;
             pages = 0;
         }
 

@@ -295,7 +295,7 @@ internal sealed class ShardStations : IShardTimers
             turn.Step();
         }
 
-        expiry.Restart(nowMs);
+        expiry.Repeat(nowMs);
     }
 
     /// <summary>Interrupts the running calls for a graceful shutdown.</summary>

@@ -88,7 +88,7 @@ internal sealed class DerivedItems(ShardSettings settings, ShardOutputs outputs)
             hasEntry |= topic is { IsDeviceWindow: true, Lookup: not null };
             if (topic is not { Scope: TopicScope.Station }) Reject(topics[index], UnknownTopic, item, origin);
             else if (topic.RowsOf is not null) Tables.Receive(topic, item, origin);
-            else if (topic.IsDeviceWindow && RowChanges.IsChange(item.Span)) Tables.ReceiveEntry(topic, item, origin);
+            else if (topic.IsDeviceWindow && (topic.IsTable || RowChanges.IsChange(item.Span))) Tables.ReceiveEntry(topic, item, origin);
             else if (topic.IsDeviceWindow) Devices.Receive(topic, item, origin);
             else if (Devices.TryRedirect(topic, item, origin, isReplayed: !isFromDevice)) continue;
             else if (topic.Lookup is not null && !isFromDevice) Devices.Route(topic, item.Span, origin);

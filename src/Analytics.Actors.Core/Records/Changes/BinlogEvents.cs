@@ -18,7 +18,7 @@ internal static class BinlogEvents
         var bytes = value.Span;
         Span<JsonSlice> found = stackalloc JsonSlice[Parts.SlotCount];
         if (!TryLocate(bytes, found) || !(found[IsDdl].IsPresent || found[KeyNames].IsPresent)) return null;
-        var table = RowJson.TextOf(found[Table].Of(bytes));
+        var table = TableOf(bytes, found);
         if (OperationOf(found[Type].Of(bytes)) is not { } operation) return [];
         if (operation == RowOperation.Truncate) return [new RowEvent(operation, default, default) { Table = table }];
 
@@ -52,8 +52,11 @@ internal static class BinlogEvents
         Span<JsonSlice> found = stackalloc JsonSlice[Parts.SlotCount];
         if (!TryLocate(bytes, found) || found[Data].Kind != JsonTokenType.StartObject) return null;
         if (OperationOf(found[Type].Of(bytes)) is not { } operation) return [];
-        return [EventOf(operation, found[Data].Of(value), found[Old].Of(value)) with { Table = RowJson.TextOf(found[Table].Of(bytes)) }];
+        return [EventOf(operation, found[Data].Of(value), found[Old].Of(value)) with { Table = TableOf(bytes, found) }];
     }
+
+    private static string TableOf(ReadOnlySpan<byte> value, Span<JsonSlice> found) =>
+        $"{RowJson.TextOf(found[Database].Of(value))}.{RowJson.TextOf(found[Table].Of(value))}";
 
     private static bool TryLocate(ReadOnlySpan<byte> value, Span<JsonSlice> found) =>
         Parts.TryLocate(value, found) && found[Type].Kind == JsonTokenType.String && found[Table].IsPresent && found[Database].IsPresent;

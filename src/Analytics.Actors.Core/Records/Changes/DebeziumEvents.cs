@@ -6,7 +6,8 @@ namespace Analytics.Actors.Core.Records.Changes;
 /// <summary>Reads the change events of Debezium, in their envelope or as the rows of its transformation <c>ExtractNewRecordState</c>.</summary>
 internal static class DebeziumEvents
 {
-    private static readonly FieldLocator Parts = new(["op", "before", "after", "source.table", "source.connector", "__deleted", "__op"]);
+    private static readonly FieldLocator Parts =
+        new(["op", "before", "after", "source.table", "source.connector", "__deleted", "__op", "source.db", "source.schema"]);
 
     /// <summary>Returns the changed rows, or null if the value is not an event. An event without a row, such as a message, gives an empty list.</summary>
     /// <param name="isFlattened">True if the value is the row itself.</param>
@@ -32,7 +33,12 @@ internal static class DebeziumEvents
         };
         if (kind is null) return [];
         var row = new RowEvent(kind.Value, before.HasValue ? before.Of(value) : default, after.HasValue ? after.Of(value) : default);
-        return [row with { Table = RowJson.TextOf(table.Of(value.Span)) }];
+        if (!table.HasValue) return [row];
+        // One topic can carry the tables of several databases or schemas.
+        var (database, schema) = (found[Parts.Slots[7]], found[Parts.Slots[8]]);
+        return [row with { Table = $"{TextOf(database)}.{TextOf(schema)}.{TextOf(table)}" }];
+
+        string TextOf(JsonSlice name) => name.HasValue ? RowJson.TextOf(name.Of(value.Span)) : "";
     }
 
     // A flattened row does not tell an insert from an update.

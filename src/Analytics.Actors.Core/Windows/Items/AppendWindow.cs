@@ -127,6 +127,19 @@ internal sealed class AppendWindow : EntryWindow
         return true;
     }
 
+    /// <summary>Removes the newest entry with these bytes. Returns false if there is none.</summary>
+    public bool TryRemove(ReadOnlySpan<byte> item)
+    {
+        var index = count - 1;
+        while (index >= 0 && !Entries[index].Item.Span.SequenceEqual(item)) index--;
+        if (index < 0) return false;
+        Slots[index].Release(Context.Pool);
+        Slots[(index + 1)..count].CopyTo(Slots[index..]);
+        Slots[--count] = default;
+        MarkChanged();
+        return true;
+    }
+
     public override byte[] Save() => count == 1 && Entries[0].HeaderLength > 0 ? Entries[0].Array : base.Save();
 
     private protected override void Save(StateWriter state)

@@ -176,8 +176,8 @@ internal sealed class SpanWindow : TopicWindow
         if (entryMs is not { } timeMs || Find(timeMs) is not { } span) return true;
         var entries = EntriesOf(span);
         Context.SpanEntries.Times.ResolvedMs = timeMs;
-        var stored = StoredItems.FormOf(Context.SpanEntries, item, recordMs, nowMs);
-        if (StoredItems.Without(entries, entry => entry == stored) is not { } others) return stored is null;
+        if (StoredItems.FormOf(Context.SpanEntries, item, recordMs, nowMs) is not { } stored) return true;
+        if (StoredItems.Without(entries, stored) is not { } others) return false;
         span.Replace(others);
         if (others.IsEmpty && span.ClosedMs is null) Drop(span);
         else MarkChanged(span, nowMs);

@@ -65,7 +65,7 @@ internal sealed class TableEdit(TableState table, TopicWindow window, long clock
         {
             var change = RowChanges.Read(item.Span);
             if (change.Items.Count == 0) Delete(change);
-            else if (!truncated.IsTruncated(change.Table, version)) Put(change, version);
+            else if (!truncated.IsTruncated(change.Table, version) && !table.IsSuperseded(change.Key, version)) Put(change, version);
             return;
         }
 
@@ -93,7 +93,6 @@ internal sealed class TableEdit(TableState table, TopicWindow window, long clock
     {
         Remove(table.RemoveAll(row => truncated.IsTruncated(row.Table, row.Version)));
         table.Base = ByteString.Empty;
-        table.HasDropped = false;
         stale.Clear();
         IsStale = true;
     }
@@ -112,7 +111,7 @@ internal sealed class TableEdit(TableState table, TopicWindow window, long clock
         if (table is { Rows: [var only], Base.IsEmpty: true } && ReferenceEquals(only, lastPut)) return current;
         var devices = Topic.Shape == ShapeKind.Devices && stale.Count > 0 ? StaleDevices() : null;
         var filled = table.Base.IsEmpty ? Reset(current) : TopicWindows.Load(Context, table.Base.Span);
-        foreach (var row in table.Rows)
+        foreach (var row in RowRetention.Shown(Topic, table.Rows))
         {
             var items = row.Items.Where(item => devices is null || IsAmong(devices, item)).Select(item => item.Memory).ToArray();
             if (items.Length > 0) filled.Receive(new WindowEvent(items, row.Version.TimestampMs) { IsWarm = true }, clockMs);
@@ -134,7 +133,7 @@ internal sealed class TableEdit(TableState table, TopicWindow window, long clock
         lastPut.TimeMs = Math.Min(timeMs, Math.Max(version.TimestampMs, Context.GroupClock.RealTimeMs));
         // A table that holds the latest reading of each meter is updated in place. Its earlier readings remain valid.
         var oldMs = old?.TimeMs ?? (change.Before is [var before, ..] ? EventTimeOf(Topic, before.Span, Context.Times.Clock) : null);
-        var isNewReading = Topic.IdField is null && (oldMs < timeMs || Topic.TimeField is null);
+        var isNewReading = Topic is { IdField: null, Mode: not UpdateMode.Second } && (oldMs < timeMs || Topic.TimeField is null);
         if (!isNewReading && (old is not null || change.Before.Count > 0))
             Ended.Add(new EndedRow(change.Key, old?.Items ?? change.Before, old?.Version.TimestampMs, IsReplaced: true));
 
@@ -234,7 +233,7 @@ internal sealed class TableEdit(TableState table, TopicWindow window, long clock
 
         while (table.Rows.Count > retention.Count)
         {
-            var oldest = Oldest(table.Rows);
+            if (RowRetention.FindDroppable(Topic, table.Rows, retention.Count) is not { } oldest) return;
             if (retention.SpanMs > 0 && oldest.TimeMs >= sinceMs && table.Rows.Count <= countMax) return;
             Drop(oldest);
         }
@@ -244,16 +243,10 @@ internal sealed class TableEdit(TableState table, TopicWindow window, long clock
     {
         List<byte[]> device = [DeviceCode.Of(Topic, lastPut!.Items[0].Span).ToArray()];
         var rows = table.Rows.Where(row => device[0].Length == 0 ? DeviceCode.Of(Topic, row.Items[0].Span).IsEmpty : IsAmong(device, row.Items[0])).ToList();
-        if (rows.Count > RowRetention.Spare) Drop(Oldest(rows));
+        if (rows.Count > RowRetention.Spare && RowRetention.FindDroppable(Topic, rows, RowRetention.Spare) is { } oldest) Drop(oldest);
     }
 
-    private RowState Oldest(IList<RowState> rows) => Topic.TimeField is null ? rows[0] : rows.MinBy(row => row.TimeMs)!;
-
-    private void Drop(RowState row)
-    {
-        Dropped.AddRange(table.RemoveAll(other => ReferenceEquals(other, row)));
-        table.HasDropped = true;
-    }
+    private void Drop(RowState row) => Dropped.AddRange(table.RemoveAll(other => ReferenceEquals(other, row)));
 
     private void KeepAsBase()
     {

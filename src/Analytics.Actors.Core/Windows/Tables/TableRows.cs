@@ -37,12 +37,28 @@ internal static class TableRows
         return removed;
     }
 
+    /// <summary>Removes all data, and returns the rows.</summary>
+    public static List<RowState> TakeAll(this TableState table)
+    {
+        table.Base = ByteString.Empty;
+        return table.RemoveAll(static _ => true);
+    }
+
     /// <summary>Notes that a version ends. <see cref="TakeEnded"/> removes it when it has arrived and its time has come.</summary>
-    public static void End(this TableState table, ByteString key, RowVersion version, long dueMs, long clockMs)
+    public static void End(this TableState table, ByteString key, RowVersion version, long dueMs, long clockMs, bool coversEarlier = false)
     {
         if (table.Find(key) is { } row && version.Precedes(row.Version)) return;
-        table.Ends.Add(new RowEndState { Key = key, Version = version, DueMs = dueMs, ExpiresMs = Math.Max(dueMs, clockMs) + EndWaitMs });
+        var expiresMs = Math.Max(dueMs, clockMs) + EndWaitMs;
+        table.Ends.Add(new RowEndState { Key = key, Version = version, DueMs = dueMs, ExpiresMs = expiresMs, CoversEarlier = coversEarlier });
     }
+
+    /// <summary>Notes a withdrawal from the actor of a key.</summary>
+    public static void Withdraw(this TableState table, RowChange change, long nowMs, long clockMs) =>
+        table.End(change.Key, change.Version, Math.Min(change.DueMs, nowMs), clockMs, coversEarlier: true);
+
+    /// <summary>True if a replayed dead letter has an older version of a row than the present one.</summary>
+    public static bool IsSuperseded(this TableState table, ByteString key, RowVersion version) =>
+        version.Partition < 0 && table.Find(key) is { } row && version.Precedes(row.Version);
 
     /// <summary>Removes and returns the rows whose ends are due.</summary>
     public static List<RowState> TakeEnded(this TableState table, long clockMs)
@@ -52,14 +68,16 @@ internal static class TableRows
         {
             var end = table.Ends[index];
             if (table.DueMsOf(end) > clockMs) continue;
-            if (table.Has(end)) removed.AddRange(table.RemoveAll(row => row.Key == end.Key));
-            table.Ends.RemoveAt(index);
+            var row = table.EndedBy(end);
+            if (row is not null) removed.AddRange(table.RemoveAll(other => other.Key == end.Key));
+            // After an earlier version, the end still waits for its own.
+            if (row is null || row.Version.IsSame(end.Version)) table.Ends.RemoveAt(index);
         }
 
         return removed;
     }
 
-    public static long DueMsOf(this TableState table, RowEndState end) => table.Has(end) ? end.DueMs : end.ExpiresMs;
+    public static long DueMsOf(this TableState table, RowEndState end) => table.EndedBy(end) is null ? end.ExpiresMs : end.DueMs;
 
     /// <summary>True if one of the truncations has removed this version of a row. An unnamed table counts as any table.</summary>
     public static bool IsTruncated(this TableState truncated, string table, RowVersion version) => truncated.Truncations.Count > 0
@@ -67,5 +85,6 @@ internal static class TableRows
 
     public static bool IsSameTable(string one, string other) => one.Length == 0 || other.Length == 0 || one == other;
 
-    private static bool Has(this TableState table, RowEndState end) => table.Find(end.Key)?.Version.IsSame(end.Version) == true;
+    private static RowState? EndedBy(this TableState table, RowEndState end) =>
+        table.Find(end.Key) is { } row && (row.Version.IsSame(end.Version) || (end.CoversEarlier && row.Version.Precedes(end.Version))) ? row : null;
 }

@@ -42,6 +42,9 @@ internal sealed class TableSplitter(TopicConfiguration reader, bool isKeyedBySta
     private static readonly Rejection TruncatedInUpgrade =
         new(DeadLetter.DeleteFailed, "A table cannot be truncated during an upgrade. Replay this dead letter afterwards.");
 
+    private static readonly Rejection DeletedInUpgrade = new(DeadLetter.DeleteFailed,
+        "During an upgrade, the node cannot find a row by its primary key. Take a snapshot of the table afterwards.");
+
     private readonly string keysName = TableWindows.KeysName(reader);
     private readonly bool keepsHistory = RowRetention.KeepsHistory(reader);
     private readonly bool isSeries = TableWindows.IsSeries(reader);
@@ -72,8 +75,8 @@ internal sealed class TableSplitter(TopicConfiguration reader, bool isKeyedBySta
     {
         var key = RowKey.Of(recordKey.Span);
         Delete(Kind.Tombstone, new RowEvent(RowOperation.Delete, default, default), key);
-        // A lookup that was filled before it kept rows knows the devices of each key by a list.
-        if (reader.IsDeviceWindow && keepsRows && RecordKey.Station(reader, recordKey) is { } owner) splitter.Add(reader.Name, owner, LookupItems.EndOfList);
+        // A lookup that was filled before it kept rows has entries without rows, which this key may name or list.
+        if (reader.IsDeviceWindow && RecordKey.Station(reader, recordKey) is { } owner) splitter.Add(reader.Name, owner, default);
     }
 
     private void Truncate(string table)
@@ -93,16 +96,15 @@ internal sealed class TableSplitter(TopicConfiguration reader, bool isKeyedBySta
             return;
         }
 
-        var named = StationOf(key);
-        var isOwn = key.IsEmpty || (named is { } id && items.TrueForAll(entry => entry.Station.Span.SequenceEqual(id.Span)));
+        var isOwn = IsOwn(key, items);
         // The updates of a station's only row are its history.
         var needsBefore = !change.Before.IsEmpty && !(isOwn && !key.IsEmpty && keepsHistory) && key.IsExceededBy(change.Before.Span);
         var before = needsBefore ? splitter.ItemsOf(change.Before, isQuiet: true) ?? [] : [];
         var isIndexed = !isOwn && NeedsIndex(key) && !isSeries;
         var targets = Group(items, before, isOwn ? null : key);
         // An update that the transform skips ends the row.
-        var hasEnded = targets.Count == 0 && change.Operation == RowOperation.Update && (IsGlobal || (isOwn && named is not null));
-        if (hasEnded && !keepsHistory) targets.Add((named ?? default, new RowChange { Key = isOwn ? OfStation : Wrap(key.Json) }));
+        var hasEnded = targets.Count == 0 && change.Operation == RowOperation.Update && (IsGlobal || (isOwn && !key.IsEmpty));
+        if (hasEnded && !keepsHistory) targets.Add((StationOf(key) ?? default, new RowChange { Key = isOwn ? OfStation : Wrap(key.Json) }));
         foreach (var (station, target) in targets)
         {
             target.Kind = target.Items.Count > 0 ? Kind.Put : Kind.Delete;
@@ -111,21 +113,33 @@ internal sealed class TableSplitter(TopicConfiguration reader, bool isKeyedBySta
             splitter.Add(reader.Name, station, RowChanges.ToItem(target));
         }
 
-        if (isIndexed) Index(Kind.Put, key, change.Table, targets);
+        var mayHaveLeft = isOwn && items.Count == 0 && !key.IsEmpty && !key.HasNames && !isSeries;
+        if (isIndexed || mayHaveLeft) Index(Kind.Put, key, change.Table, targets);
     }
 
     private void Delete(Kind kind, in RowEvent change, RowKey key)
     {
-        var named = StationOf(key);
         var isWhole = change.Before.Span.StartsWith("\""u8) || key.IsExceededBy(change.Before.Span);
         var row = isWhole ? change.Before : key.HasNames ? key.Json : change.Before;
         var items = row.IsEmpty ? null : splitter.ItemsOf(row, isQuiet: true);
         var isSkipped = isWhole && items is [];
         if (IsGlobal && !key.IsEmpty) Remove(default, new RowChange { Kind = kind, Key = Wrap(key.Json), Table = change.Table });
         else if (IsGlobal && (items is not [_, ..] || !keepsHistory)) splitter.Add(reader.Name, default, default);
-        else if (key.IsEmpty || named is not null) DeleteOwn(kind, named, isSkipped, items ?? []);
-        else DeleteKeyed(kind, change.Table, key, isSkipped, items ?? []);
+        else DeleteOfStation(kind, change.Table, key, isSkipped, items ?? []);
     }
+
+    private void DeleteOfStation(Kind kind, string table, RowKey key, bool isSkipped, List<StationItem> items)
+    {
+        var named = StationOf(key);
+        var isOwn = IsOwn(key, items);
+        if (isOwn) DeleteOwn(kind, named, isSkipped, items);
+        // Only the row shows whether a text without a name is its station or a key of its own.
+        var isUncertain = named is not null && !key.HasNames && items.Count == 0 && !(isSeries && kind == Kind.Tombstone);
+        if (!isOwn || isUncertain) DeleteKeyed(kind, table, key, isSkipped, items);
+    }
+
+    private bool IsOwn(RowKey key, List<StationItem> items) =>
+        key.IsEmpty || (StationOf(key) is { } id && items.TrueForAll(entry => entry.Station.Span.SequenceEqual(id.Span)));
 
     // Without a key of its own, a row is found by its device or its content. Otherwise the station has only that row.
     private void DeleteOwn(Kind kind, ReadOnlyMemory<byte>? named, bool isSkipped, List<StationItem> items)
@@ -157,6 +171,7 @@ internal sealed class TableSplitter(TopicConfiguration reader, bool isKeyedBySta
 
         if (isSkipped) targets.Add((default, new RowChange()));
         if (keepsRows && (isSeries || NeedsIndex(key))) Index(kind, key, table, targets);
+        else if (!keepsRows && targets.Count == 0 && kind == Kind.Delete) splitter.RejectRecord(DeletedInUpgrade);
     }
 
     private void Remove(ReadOnlyMemory<byte> station, RowChange change)

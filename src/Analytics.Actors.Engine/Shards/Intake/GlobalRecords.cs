@@ -45,7 +45,7 @@ internal sealed class GlobalRecords(ShardSettings settings, ShardOutputs outputs
     /// <summary>Applies a tombstone.</summary>
     public void Clear(TopicConfiguration topic)
     {
-        if (topic.IsTable) globals.Tables.Edit(topic).RemoveAll(static _ => true);
+        if (topic.IsTable) globals.Tables.Edit(topic).TakeAll();
         if (globals.Empty(topic)) stations.GlobalEmptied();
     }
 

@@ -21,6 +21,7 @@ internal static class KeyIndex
     public static void Apply(TableState index, TopicConfiguration rows, RowChange change, in ItemOrigin origin, IDeviceOutput output, long clockMs)
     {
         var version = ShardTables.VersionOf(rows.RowsOf!, origin);
+        if (change.Items.Count > 0 && index.IsSuperseded(change.Key, version)) return;
         if (change.Kind == Kind.Withdraw) index.End(change.Key, change.Version, change.DueMs, clockMs);
         else if (TableWindows.IsSeries(rows.RowsOf!)) CheckDelete(index, rows.RowsOf!, change, origin, output, clockMs);
         else if (change.Items.Count > 0 || TableRows.IsSameTable(index.Find(change.Key)?.Table ?? "", change.Table))

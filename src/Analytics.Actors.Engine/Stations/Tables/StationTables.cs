@@ -46,12 +46,20 @@ internal sealed class StationTables(ShardSettings settings, ShardOutputs outputs
     /// <summary>Takes an item of a lookup whose source is a table. The device has the entry of its newest row.</summary>
     public void ReceiveEntry(TopicConfiguration lookup, ReadOnlyMemory<byte> item, in ItemOrigin origin)
     {
+        if (!RowChanges.IsChange(item.Span))
+        {
+            // The key of a tombstone may equal the id of a device that another row assigns.
+            var hasRows = KeepsRows(lookup) && Find(windows[lookup.Name].Rows) is { Table.Rows.Count: > 0 };
+            devices.Receive(lookup, item.IsEmpty && hasRows ? LookupItems.EndOfList : item, origin);
+            return;
+        }
+
         var change = RowChanges.Read(item.Span);
         var version = ShardTables.VersionOf(lookup, origin);
         var rows = KeepsRows(lookup) ? WindowOf(windows[lookup.Name].Rows) : null;
         var table = rows?.Table ?? new TableState();
         var hasChanged = table.Rows.Count == 0 && change.Kind == Kind.Delete;
-        if (change.Kind == Kind.Withdraw) table.End(change.Key, change.Version, Math.Min(change.DueMs, delivery.NowMs), ClockMs(rows!));
+        if (change.Kind == Kind.Withdraw) table.Withdraw(change, delivery.NowMs, ClockMs(rows!));
         else hasChanged |= table.RemoveAll(row => row.Key == change.Key).Count > 0;
         if (change.Items.Count > 0 && !Shard.Of(lookup).IsTruncated(change.Table, version))
         {
@@ -79,7 +87,7 @@ internal sealed class StationTables(ShardSettings settings, ShardOutputs outputs
         foreach (var item in items)
         {
             if (RowChanges.AreSilent([item]) && RowChanges.Read(item.Span) is { Kind: Kind.Withdraw } end)
-                table.End(end.Key, end.Version, Math.Min(end.DueMs, delivery.NowMs), clockMs);
+                table.Withdraw(end, delivery.NowMs, clockMs);
             else
                 edit.Apply(item, ShardTables.VersionOf(topic, origin), Shard.Of(topic));
         }
@@ -95,8 +103,7 @@ internal sealed class StationTables(ShardSettings settings, ShardOutputs outputs
     {
         if (!KeepsRows(reader) || Actor.Device is null) return;
         var rows = WindowOf(windows[reader.Name].Rows);
-        ForgetKeys(reader, rows.Table.RemoveAll(static _ => true), origin);
-        rows.Table.Base = Google.Protobuf.ByteString.Empty;
+        ForgetKeys(reader, rows.Table.TakeAll(), origin);
         Complete(rows, hasData: false);
     }
 

@@ -1,5 +1,9 @@
+using System.Text.Json;
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Engine.Checkpoints;
+using Google.Protobuf;
 using static Analytics.Actors.Tests.Engine.Stations.Tables.TableRig;
 
 namespace Analytics.Actors.Tests.Engine.Stations.Tables;
@@ -197,14 +201,15 @@ public class TableChangeTests
     }
 
     [Fact]
-    public void A_deleted_order_is_not_delivered()
+    public void A_deleted_or_replaced_order_is_not_delivered()
     {
         var rig = new TableRig($$"""{{Table}}, "mode": "second", "window": 2, "shape": { "kind": "orders", "member": "orders" }, "fields": ["kw"] """);
         rig.Write(One, Change("c", null, Row(1, "S1", kw: 1)));
         rig.Write(Two, Change("c", null, Row(2, "S1", kw: 2)));
+        rig.Write(Two, Change("u", null, Row(2, "S1", kw: 3)));
         rig.Delete(One, One);
         rig.Node.Advance(3_000);
-        rig.Node.Calls.ShouldHaveSingleItem().Input["orders"]!.ToJsonString().ShouldBe("""[{"kw":2}]""");
+        rig.Node.Calls.ShouldHaveSingleItem().Input["orders"]!.ToJsonString().ShouldBe("""[{"kw":3}]""");
     }
 
     [Theory]
@@ -229,6 +234,117 @@ public class TableChangeTests
         ((string)rig.Node.DeadLetters.ShouldHaveSingleItem()["detail"]!).ShouldContain("decimal.handling.mode=string");
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_key_that_is_a_bare_text_deletes_only_its_row(bool hasPreviousRow)
+    {
+        var rig = new TableRig($"""{Table}, "window": 3, "fields": ["id"] """);
+        foreach (var id in (int[])[1, 2]) rig.Insert($"C-{id}", Row(id, "S1"));
+        if (hasPreviousRow) rig.Send("C-1", Change("d", Row(1, "S1"), null));
+        rig.Send("C-1", null);
+        rig.Field("id").ShouldBe("S1=[2]");
+        rig.Node.DeadLetters.ShouldBeEmpty();
+    }
+
+    [Theory]
+    [InlineData("null")]
+    [InlineData("0")]
+    public void A_row_that_loses_its_station_leaves_it(string station)
+    {
+        var rig = new TableRig($"""{Table}, "window": 3, "fields": ["id"] """);
+        rig.Insert(One, Row(1, "S1"));
+        rig.Insert(Two, Row(2, "S1"));
+        rig.Update(One, $$"""{"id":1,"station_id":{{station}}}""");
+        rig.Field("id").ShouldBe("S1=[2]");
+        rig.Node.DeadLetters.ShouldHaveSingleItem();
+    }
+
+    [Fact]
+    public void A_row_whose_update_was_rejected_can_be_deleted()
+    {
+        var rig = new TableRig($"""{Table}, "fields": ["note"] """);
+        rig.Insert(One, Row(1, "S1"));
+        rig.Update(One, """{"id":1,"station_id":"S1","note":"__debezium_unavailable_value"}""");
+        rig.Node.DeadLetterReasons.ShouldBe(["unavailable-value"]);
+        rig.Delete(One, One);
+        rig.Windows().ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void A_merged_window_keeps_a_field_that_only_an_old_row_has()
+    {
+        var rig = new TableRig($"""{Table}, "mode": "merge" """);
+        rig.Insert(One, """{"id":1,"station_id":"S1","owner":"city"}""");
+        for (var id = 2; id <= 100; id++) rig.Insert($$"""{"id":{{id}}}""", Row(id, "S1"));
+        rig.Update("""{"id":100}""", Row(100, "S1", kw: 2));
+        rig.Field("owner").ShouldBe("S1=\"city\"");
+        rig.StoredRows().Count(row => row.Key.EndsWith("#keys", StringComparison.Ordinal)).ShouldBe(34);
+    }
+
+    [Fact]
+    public void Tables_with_one_name_in_two_databases_are_separate()
+    {
+        var rig = new TableRig(""" "unwrap": "canal" """);
+        void Send(string type, string database, string station) =>
+            rig.Send(null, $$"""{"type":"{{type}}","database":"{{database}}","table":"t","pkNames":["id"],"data":[{{Row(1, station)}}]}""");
+
+        Send("INSERT", "east", "S1");
+        Send("INSERT", "west", "S2");
+        rig.Field("id").ShouldBe("S1=1 S2=1");
+        Send("TRUNCATE", "west", "S2");
+        rig.Field("id").ShouldBe("S1=1");
+    }
+
+    [Fact]
+    public void A_tombstone_removes_an_entry_from_before_the_lookup_was_a_table()
+    {
+        const string Topic = """ "station": { "lookup": "sites", "by": "charger" }, "window": 9, "fields": ["n"] """;
+        var rig = new TableRig(Topic, """ "lookups": { "sites": { "source": "L" } }, "modules": {} """);
+        rig.Send("CP", """{"id":"CP","station":"A"}""", "L");
+        rig.Send(null, """{"charger":"CP","n":1}""");
+        rig.Restart(PipelineOf(Topic, """ "lookups": { "sites": { "source": "L", "unwrap": "debezium" } }, "modules": {} """));
+        rig.Send("CP", null, "L");
+        rig.Send(null, """{"charger":"CP","n":2}""");
+        rig.Field("n").ShouldBe("A=[1]");
+    }
+
+    [Fact]
+    public void A_replayed_version_does_not_replace_a_newer_one()
+    {
+        var rig = new TableRig(Table);
+        rig.Insert(One, Row(1, "S1", kw: 2));
+        var record = new { key = One, headers = new { }, text = Change("c", null, Row(1, "S1", kw: 1)) };
+        var replay = new ReplayedRecord
+        {
+            From = new ReplayedFrom { Topic = "T", Number = 1 }, TimestampMs = CoreNode.StartMs - 5_000,
+            Value = ByteString.CopyFromUtf8("{\"aa-record\":1," + JsonSerializer.Serialize(record)[1..]),
+        };
+        var settings = rig.Node.Settings;
+        rig.Node.Append(new TopicPartition(settings.ReplayTopic, 0), null, replay.ToByteArray(), $"{settings.StoreId}.0.0.1", rig.Node.NowMs);
+        rig.Node.Run();
+        rig.Field("kw").ShouldBe("S1=2");
+        rig.Delete(One, One);
+        rig.Windows().ShouldBeEmpty();
+        rig.Node.DeadLetters.ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void A_tombstone_with_a_binary_key_becomes_a_dead_letter()
+    {
+        var rig = new TableRig(""" "window": 3 """);
+        rig.Send("\u0001\0\0\0", null);
+        rig.Node.DeadLetterReasons.ShouldBe([DeadLetter.DeleteFailed]);
+    }
+
+    [Fact]
+    public void A_frame_cannot_pose_as_a_change()
+    {
+        var rig = new TableRig(""" "ocpp": "status" """);
+        rig.Send("CP1", "\"\\u0001\\u0000x\"");
+        rig.Node.DeadLetterReasons.ShouldBe(["not-json"]);
+    }
+
     [Fact]
     public void Before_the_upgrade_has_ended_no_rows_are_stored()
     {
@@ -237,6 +353,8 @@ public class TableChangeTests
         foreach (var gun in (int[])[1, 2]) rig.Insert($$"""{"id":{{gun}}}""", $$"""{"id":{{gun}},"station_id":"S1","gun":{{gun}}}""");
         rig.Delete(One, """{"id":1,"station_id":"S1","gun":1}""");
         rig.Field("guns").ShouldBe("""S1=[{"gun":2}]""");
+        rig.Delete(Two, Two);
+        rig.Node.DeadLetterReasons.ShouldBe([DeadLetter.DeleteFailed]);
         rig.StoredRows().Concat(rig.StoredRows(EntityKind.Global)).ShouldAllBe(row => !row.Key.Contains('#'));
     }
 
