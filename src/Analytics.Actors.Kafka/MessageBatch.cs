@@ -28,7 +28,7 @@ internal sealed unsafe class MessageBatch : IDisposable
     // The serializers of Confluent and Apicurio can put the schema id into these headers instead of in front of the bytes.
     private static readonly byte[] ValueSchemaHeader = [.. "__value_schema_id\0"u8], KeySchemaHeader = [.. "__key_schema_id\0"u8];
     private static readonly byte[] ValueContentHeader = [.. "apicurio.value.contentId\0"u8], KeyContentHeader = [.. "apicurio.key.contentId\0"u8];
-    private static readonly byte[] GlobalIdHeader = [.. "apicurio.value.globalId\0"u8];
+    private static readonly byte[] GlobalIdHeader = [.. "apicurio.value.globalId\0"u8], MessageTypeHeader = [.. "apicurio.value.msgType\0"u8];
 
     private readonly Lock gate = new();
     private readonly IntPtr client;
@@ -212,6 +212,7 @@ internal sealed unsafe class MessageBatch : IDisposable
         if (value is not null || key is not null) run.ReplaceLast(value, key);
         if (value is null && !bytes.IsEmpty && !SchemaDecoder.LooksLikeJson(bytes) && !BytesOf(headers, GlobalIdHeader).IsEmpty)
             run.RejectLast(SchemaHeaders.GlobalId);
+        else if (value is not null && !BytesOf(headers, MessageTypeHeader).IsEmpty) run.RejectLast(SchemaHeaders.MessageType);
     }
 
     private static string? TraceOf(IntPtr headers) =>

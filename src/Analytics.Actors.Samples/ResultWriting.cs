@@ -1,5 +1,5 @@
-using System.Globalization;
 using System.Text.Json;
+using Analytics.Actors.Core.Modules;
 
 namespace Analytics.Actors.Samples;
 
@@ -9,7 +9,7 @@ internal static class ResultWriting
     public static void WriteNumber(Utf8JsonWriter writer, string name, double? value)
     {
         writer.WritePropertyName(name);
-        if (value is { } number && double.IsFinite(number)) WriteFraction(writer, number);
+        if (value is { } number) WriteFraction(writer, number);
         else writer.WriteNullValue();
     }
 
@@ -19,13 +19,7 @@ internal static class ResultWriting
         else writer.WriteNull(name);
     }
 
-    /// <summary>Writes 11 as 11.0, because a sink infers the type of a column from its first value.</summary>
-    public static void WriteFraction(Utf8JsonWriter writer, double value)
-    {
-        var rounded = Math.Round(value, 6);
-        if (double.IsInteger(rounded)) writer.WriteRawValue(rounded.ToString("F1", CultureInfo.InvariantCulture), skipInputValidation: true);
-        else writer.WriteNumberValue(rounded);
-    }
+    public static void WriteFraction(Utf8JsonWriter writer, double value) => writer.WriteFractionValue(Math.Round(value, 6));
 
     public static void WriteMinutes(Utf8JsonWriter writer, string name, long durationMs) => WriteNumber(writer, name, Math.Round(durationMs / 60_000.0, 2));
 }

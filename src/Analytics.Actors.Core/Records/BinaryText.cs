@@ -6,7 +6,7 @@ using Analytics.Actors.Core.Pipeline;
 
 namespace Analytics.Actors.Core.Records;
 
-/// <summary>Turns record keys and header values into text. Invariant: bytes that are not text never become a valid id by accident.</summary>
+/// <summary>Turns record keys and header values into text. Bytes that are not text never become a valid id by trimming.</summary>
 internal static class BinaryText
 {
     // The type codes of AMQP 1.0, part 1, section 1.6.
@@ -14,19 +14,21 @@ internal static class BinaryText
     private const byte Timestamp = 0x83;
 
     /// <summary>
-    /// True if the bytes are not text. Text may end in NUL characters, but not at the length of an integer: the little-endian 49 is not the id 1.
+    /// True if the bytes are not text. At the length of an integer, text has no padding beyond one final NUL: the little-endian 49 is not the id 1.
     /// </summary>
     public static bool IsBinary(ReadOnlySpan<byte> bytes)
     {
-        var text = KeyFormats.IntegerSerializerOf(bytes.Length) is null ? bytes.TrimEnd((byte)0) : bytes;
+        var mayBeInteger = KeyFormats.IntegerSerializerOf(bytes.Length) is not null;
+        if (mayBeInteger && bytes[0] < ' ') return true;
+        var text = !mayBeInteger ? bytes.TrimEnd((byte)0) : bytes is [_, _, _, .., 0] ? bytes[..^1] : bytes;
         return text.ContainsAnyInRange((byte)0, (byte)8) || text.ContainsAnyInRange((byte)14, (byte)31) || !Utf8.IsValid(text);
     }
 
-    /// <summary>Returns the text for a transform. In binary data, U+FFFD replaces each control character, so no id can be made by trimming.</summary>
+    /// <summary>Returns the text for a transform. In binary data, U+FFFD replaces the control characters that are trimmed from an id.</summary>
     public static string Of(ReadOnlySpan<byte> bytes)
     {
         var text = Encoding.UTF8.GetString(bytes);
-        return IsBinary(bytes) ? string.Concat(text.Select(character => character < ' ' ? '\uFFFD' : character)) : text;
+        return IsBinary(bytes) ? string.Concat(text.Select(character => character is '\0' or (>= '\t' and <= '\r') ? '\uFFFD' : character)) : text;
     }
 
     /// <summary>Returns the text of a key, or null if the key does not have the format.</summary>
@@ -65,7 +67,7 @@ internal static class BinaryText
     /// <inheritdoc cref="Advise(in LogRecord)"/>
     public static string Advise(ReadOnlySpan<byte> key) => !IsBinary(key) ? ""
         : $" The record key is binary ({key.Length} bytes), so it names no station. Set \"keyFormat\" to the producer's serializer, "
-            + $"such as \"{KeyFormats.IntegerSerializerOf(key.Length) ?? "ByteArraySerializer"}\".";
+            + $"such as \"{KeyFormats.IntegerSerializerOf(key.Length) ?? "ByteArraySerializer"}\", or \"StringSerializer\" for padded text.";
 
     private static byte[] Digits(long number) => Encoding.UTF8.GetBytes(number.ToString(CultureInfo.InvariantCulture));
 }

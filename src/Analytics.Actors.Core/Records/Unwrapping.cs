@@ -20,7 +20,7 @@ internal static class Unwrapping
 
     private static readonly SearchValues<byte> IdentifierBytes = SearchValues.Create("_0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"u8);
 
-    private static readonly FieldLocator CloudEvents = new(["specversion", "data", "data_base64"]);
+    private static readonly FieldLocator CloudEvents = new(["specversion", "data", "data_base64", "iodebeziumop"]);
 
     /// <summary>The result of unwrapping a value.</summary>
     /// <param name="Value">The inner value. Empty if there is none.</param>
@@ -96,7 +96,7 @@ internal static class Unwrapping
         Wrapping.Debezium => TryUnwrapDebezium(value, connect),
         Wrapping.Canal => BinlogEvents.ReadCanal(value) is { } rows ? ContentOf(rows, value) : null,
         Wrapping.Maxwell => BinlogEvents.ReadMaxwell(value) is { } rows ? ContentOf(rows, value) : null,
-        Wrapping.CloudEvents => TryUnwrapEvent(value),
+        Wrapping.CloudEvents => TryUnwrapEvent(value, connect),
         // The transform reads the bytes as they are.
         Wrapping.Text => null,
         _ => Compression.Matches(layer, value.Span) ? Decompress(layer, value, bytesMax) : null,
@@ -126,11 +126,19 @@ internal static class Unwrapping
         return content with { Value = list.EndList().ToArray() };
     }
 
-    private static Content? TryUnwrapEvent(ReadOnlyMemory<byte> value)
+    private static Content? TryUnwrapEvent(ReadOnlyMemory<byte> value, ConnectEnvelopes connect)
     {
-        Span<JsonSlice> found = stackalloc JsonSlice[3];
+        Span<JsonSlice> found = stackalloc JsonSlice[CloudEvents.SlotCount];
         var isEvent = value.Span.IndexOf("specversion"u8) >= 0 && CloudEvents.TryLocate(value.Span, found) && found[0].Kind == JsonTokenType.String;
         if (!isEvent || !(found[1].IsPresent || found[2].IsPresent)) return null;
+        if (found[1].Kind == JsonTokenType.StartObject && found[3].Kind == JsonTokenType.String)
+        {
+            // Debezium moves the operation of its change event into an attribute.
+            var change = new JsonBuilder().StartObject().Name("\"op\""u8).Value(found[3].Of(value.Span));
+            for (var field = new ItemFields(connect.Open(found[1].Of(value)).Span); field.MoveNext();) change.Name(field.Name).Value(field.Value);
+            return new Content(change.EndObject().ToArray()) { Envelope = value };
+        }
+
         if (found[1].HasValue) return new Content(found[1].Of(value)) { Envelope = value };
         if (found[2].Kind != JsonTokenType.String)
             return new Content(default, Reason: new Rejection("wrapped", "The CloudEvent has neither data nor data_base64."));

@@ -303,12 +303,12 @@ internal sealed record ConfigurationPlan(
             RequiredTopics = ReuseIfEqual(before.RequiredTopics, after.RequiredTopics)!,
             TriggerTopics = ReuseIfEqual(before.TriggerTopics, after.TriggerTopics),
             Files = ReuseIfEqual(before.Files, after.Files)!, Handler = after.Handler, MaxStations = after.MaxStations,
-            UsesNumPy = after.UsesNumPy,
+            UsesNumPy = after.UsesNumPy, Columns = ReuseIfEqual(before.Columns, after.Columns),
             HistoryMs = after.HistoryMs, Arrays = after.Arrays, SharesSettings = after.SharesSettings,
         };
 
         // Record equality compares lists by reference.
-        static IReadOnlyList<string>? ReuseIfEqual(IReadOnlyList<string>? one, IReadOnlyList<string>? other) =>
+        static IReadOnlyList<T>? ReuseIfEqual<T>(IReadOnlyList<T>? one, IReadOnlyList<T>? other) =>
             one is not null && other is not null && one.SequenceEqual(other) ? other : one;
     }
 

@@ -82,8 +82,6 @@ internal sealed class ProtobufJson(Utf8JsonWriter to, int bytesMax)
 
     private void WriteMessage(ProtobufMessage type, List<WireValue> parts)
     {
-        // An empty message takes two bytes, so the input does not bound the output.
-        if (to.BytesCommitted + to.BytesPending > bytesMax) throw new InvalidDataException($"the value exceeds {bytesMax} bytes when converted to JSON");
         if (++depth > RecordSplitter.DepthMax) throw new InvalidDataException($"the value is nested more than {RecordSplitter.DepthMax} levels deep");
         var values = ProtobufValues.Read(type, parts);
         if (FormatKnown(type.FullName, values) is { } known) to.WriteRawValue(known, skipInputValidation: true);
@@ -160,6 +158,8 @@ internal sealed class ProtobufJson(Utf8JsonWriter to, int bytesMax)
 
     private void WriteValue(ProtobufField field, List<WireValue> occurrences)
     {
+        // An empty message or an enum takes a byte or two, so the input does not bound the output.
+        if (to.BytesCommitted + to.BytesPending > bytesMax) throw new InvalidDataException($"the value exceeds {bytesMax} bytes when converted to JSON");
         var (bits, bytes) = occurrences[^1];
         switch (field.Type)
         {

@@ -10,6 +10,9 @@ internal readonly record struct WireValue(ulong Bits, ReadOnlyMemory<byte> Bytes
 /// <summary>Reads the occurrences of a message's fields. Unknown fields are skipped.</summary>
 internal static class ProtobufValues
 {
+    // An occurrence takes up to 24 times its size on the wire.
+    private const int OccurrencesMax = 1_000_000;
+
     /// <summary>Returns the occurrences of each field of the type, or null for a field without any.</summary>
     /// <param name="parts">A message that occurs several times is the merge of its occurrences.</param>
     /// <exception cref="InvalidProtocolBufferException">The bytes are malformed.</exception>
@@ -44,12 +47,18 @@ internal static class ProtobufValues
         var occurrences = values[index] ??= [];
         if (!isPacked)
         {
-            occurrences.Add(ReadOne(input, expected));
+            Add(ReadOne(input, expected));
             return;
         }
 
         using var packed = Open(input.ReadBytes().Memory);
-        while (!packed.IsAtEnd) occurrences.Add(ReadOne(packed, expected));
+        while (!packed.IsAtEnd) Add(ReadOne(packed, expected));
+
+        void Add(WireValue value)
+        {
+            if (occurrences.Count == OccurrencesMax) throw new InvalidDataException($"the field {field.Declared.Name} has more than {OccurrencesMax} values");
+            occurrences.Add(value);
+        }
     }
 
     private static void ClearOtherCases(ProtobufMessage type, int index, List<WireValue>?[] values)

@@ -11,6 +11,11 @@ internal static class SchemaHeaders
         "The schema id is in the header apicurio.value.globalId. The node reads Apicurio Registry through its Confluent-compatible API, which needs the "
         + "content id. Set apicurio.registry.use-id=contentId in the producer, and send the data again.");
 
+    /// <summary>The rejection of a Protobuf value that names its message in a header, and therefore lacks the indexes of Confluent's format.</summary>
+    public static readonly Rejection MessageType = new("not-supported",
+        "The header apicurio.value.msgType names the Protobuf message, but the node reads only Confluent's wire format. Set "
+        + "apicurio.registry.as-confluent=true and apicurio.registry.headers.enabled=false in the producer, and send the data again.");
+
     /// <summary>Returns the bytes with the id in front, so that a dead letter can be decoded later. Returns null if no header has an id.</summary>
     /// <param name="confluent">The id, followed by the message indexes of a Protobuf value.</param>
     /// <param name="apicurio">The content id, in four or eight bytes.</param>

@@ -18,6 +18,7 @@ namespace Analytics.Actors.Tool.RecordFiles;
 /// </summary>
 internal sealed class TableRecords : IFileRecords
 {
+    private readonly HashSet<long> skippedTotals = [];
     private readonly RecordSorter sorter = new();
     private readonly TableLayout layout;
     private readonly RowWriter writer;
@@ -76,23 +77,17 @@ internal sealed class TableRecords : IFileRecords
     {
         var columns = layout.Columns.ToArray();
         var spellings = new StationSpellings();
-        HashSet<string> stations = new(StringComparer.Ordinal);
-        (string[]? Cells, long Line, bool IsNew) last = default;
+        var totals = new PossibleTotals(layout.Station?.Index);
         foreach (var (line, cells) in Rows("checked"))
         {
             foreach (var column in columns) column.Observe(cells[column.Index], line);
-            last = (cells, line, layout.Station is { } named && cells[named.Index].Length > 0 && stations.Add(cells[named.Index]));
+            totals.Add(cells);
             if (layout.Station is { } station && cells[station.Index] is { Length: > 0 } id)
                 spellings.Add(StationIds.InCase(id, idCase), () => FormattableString.Invariant($"at {layout.Table.Name}:{line}"));
         }
 
-        // A row of totals may have a label in any language.
-        if (layout is { Station: { } ids, Time: { } times } && last is ({ } lastCells, var lastLine, true) && lastCells[times.Index].Length == 0)
-        {
-            settings.Warn(TotalsRows.Kind, $"{layout.Table.Name}:{lastLine}: the last row has no time, and is the only row of the station "
-                + $"\"{Tables.Visible(lastCells[ids.Index])}\". If it is a row of totals, remove it.");
-        }
-
+        foreach (var name in totals.Find())
+            settings.Warn(TotalsRows.Kind, $"{layout.Table.Name}: the row \"{Tables.Visible(name)}\" is read as data. If it has totals, remove it.");
         if (spellings.Warning is { } alike) settings.Warn(StationSpellings.Kind, alike);
         var point = columns.Any(column => column.IsNumeric && column.Numbers.ShowsPoint);
         var comma = columns.Any(column => column.IsNumeric && column.Numbers.ShowsComma);
@@ -209,7 +204,8 @@ internal sealed class TableRecords : IFileRecords
                 settings.Cancellation.ThrowIfCancellationRequested();
                 if (++count % 1024 == 0) progress.Report(describe);
                 if (TotalsRows.LabelOf(row.Cells, layout.Station?.Index) is not { } label) yield return row;
-                else settings.Warn(TotalsRows.Kind, $"{layout.Table.Name}:{row.Line}: the row \"{label}\" is skipped, because it has totals and no time.");
+                else if (skippedTotals.Add(row.Line))
+                    settings.Warn(TotalsRows.Kind, $"{layout.Table.Name}:{row.Line}: the row \"{label}\" is skipped, because it has totals and no time.");
             }
         }
         finally

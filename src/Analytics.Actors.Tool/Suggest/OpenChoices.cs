@@ -11,8 +11,12 @@ internal static class OpenChoices
     public static bool TryLeaveStation(Declaration declaration, RecordSample whole, FieldProfile best)
     {
         var isConnectorNumber = ChargingHints.IsGun(best.Path) && best.Distinct <= ConnectorNumberMax && best.Max <= ConnectorNumberMax && best.HasRange;
-        if (!isConnectorNumber || CandidatesOf(whole, best.Path) is not [_, ..] candidates) return false;
-        declaration.LeaveOpen("station", candidates, $"{best.Path} numbers the connectors within a station, and no field name suggests a station id.");
+        if (!isConnectorNumber) return false;
+        var advice = whole.Encoded.AdviseKeys(whole.Records);
+        var candidates = CandidatesOf(whole, best.Path);
+        if (advice is not null) candidates.Insert(0, "the record key");
+        candidates.Add($"{best.Path} (if all records come from one site)");
+        declaration.LeaveOpen("station", candidates, $"{best.Path} numbers the connectors within a station, and no field name suggests a station id.{advice}");
         return true;
     }
 

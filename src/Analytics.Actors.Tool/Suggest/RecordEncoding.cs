@@ -13,9 +13,9 @@ internal sealed record RecordEncoding(int? KeyLength, bool HasAmqpHeaders)
     public static RecordEncoding Of(IReadOnlyList<RecordedLine> records)
     {
         var keys = records.Select(record => record.Key).OfType<byte[]>().ToList();
-        // An id is far smaller than the largest integer, so its first byte is 0.
-        var areIntegers = keys.Count > 0 && keys.TrueForAll(key => key.Length == keys[0].Length && key is [0, ..])
-            && KeyFormats.IntegerSerializerOf(keys[0].Length) is not null;
+        var areLittleEndian = keys.TrueForAll(key => key is [.., 0]) && !keys.TrueForAll(key => key is [0, 0, 0, ..]);
+        var areIntegers = keys.Exists(key => BinaryText.IsBinary(key)) && keys.TrueForAll(key => key.Length == keys[0].Length)
+            && KeyFormats.IntegerSerializerOf(keys[0].Length) is not null && !areLittleEndian;
         return new RecordEncoding(areIntegers ? keys[0].Length : null, records.Any(record => record.Headers.Any(header => BinaryText.IsAmqp(header.Value))));
     }
 
@@ -23,6 +23,21 @@ internal sealed record RecordEncoding(int? KeyLength, bool HasAmqpHeaders)
     public static bool DeletesRows(IEnumerable<RecordedLine> records) => records.Any(record => record is { Value: null, Key: { } key }
         && RowKey.Of(new ConnectEnvelopes().Open(key).Span) is { HasNames: true } columns
         && (columns.ColumnCount > 1 || RecordKey.Station(RecordSample.DefaultTopic, key) is null));
+
+    /// <summary>True if the key is a single value, and the record names another station. A tombstone with that key must not clear a station.</summary>
+    public bool HasOwnKey(RecordedLine record, JsonElement value)
+    {
+        if (value.ValueKind != JsonValueKind.Object || KeyOf(record) is not { } key || key.StartsWith('{')) return false;
+        var stations = value.EnumerateObject().Where(column => FieldNameHints.StationRank(column.Name) > FieldNameHints.Unlikely).ToList();
+        return stations.Count > 0 && !stations.Exists(column => column.Value.ToString() == key.Trim('"'));
+    }
+
+    /// <summary>Returns the sentence that names the setting for keys that repeat and cannot be read, or null if there are none.</summary>
+    public string? AdviseKeys(IEnumerable<RecordedLine> records)
+    {
+        var binary = records.Where(record => record.Key is not null && KeyOf(record) is null).Select(record => record.Key!).ToList();
+        return binary.DistinctBy(Convert.ToHexString).Count() < binary.Count ? BinaryText.Advise(binary[0]) : null;
+    }
 
     /// <summary>Returns the connector's settings for the values of change events that cannot be decoded without a schema.</summary>
     public static IEnumerable<string> AdviseTypes(IReadOnlyList<DocumentField> fields)

@@ -54,8 +54,9 @@ internal sealed class RecordSample
 
         // A few unusual records do not determine the wrapping of the topic.
         if (wrapped.Count * 5 > Records.Count) Unwrap = wrapped.MaxBy(layers => layers.Count)!;
-        if (!IsTable && RecordEncoding.DeletesRows(Records)) Unwrap = [.. Unwrap, Wrapping.Debezium];
         Encoded = RecordEncoding.Of(Records);
+        var deletesOwnKeys = Records.Exists(record => record.Value is null) && Records.Zip(values, Encoded.HasOwnKey).Contains(true);
+        if (!IsTable && (deletesOwnKeys || RecordEncoding.DeletesRows(Records))) Unwrap = [.. Unwrap, Wrapping.Debezium];
         var invalid = Enumerable.Range(0, values.Count).Where(index => values[index].ValueKind == JsonValueKind.Undefined && !contents[index].IsEmpty).ToList();
         // A topic may have frames from "send" beside the lines of a shipper.
         var isText = LogLineSuggestion.AreLogLines(invalid.Select(TextAt), values.Count(value => value.ValueKind != JsonValueKind.Array));

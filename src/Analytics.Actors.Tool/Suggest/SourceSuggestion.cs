@@ -131,12 +131,16 @@ internal sealed class SourceSuggestion(string topic, RecordSample sample, LocalC
 
         // Without a field that is named like a station, a standard subject or the id of a device is the best id.
         hasStation |= outside.Exists(found => IsStation(found.Expression));
-        var other = outside.Where(found => found.IsSubject || (IsDevice(found) && !own.Exists(IsDevice))).MaxBy(found => found.IsSubject);
+        var key = outside.Find(found => found.Expression == "key");
+        var idsMax = own.Concat(outside).Where(IsDevice).Append(key).Max(found => found?.Distinct) ?? 0;
+        // A constant subject names the kind of the messages if another id varies.
+        var other = outside.Where(found => found.IsSubject ? found.Distinct > 1 || idsMax <= 1 : IsDevice(found) && !own.Exists(IsDevice))
+            .MaxBy(found => found.IsSubject);
         if (!hasStation && other is not null) return Take(selection, other, other.IsSubject ? "stationId" : NameOf(other));
 
         // A key that repeats a field is that field, not a station id.
-        var key = outside.Find(found => found.Expression == "key");
-        return (mayUseKey || sample.Encoded.KeyLength is not null) && key is not null && !hasStation
+        var isIntegerId = sample.Encoded.KeyLength is not null && key?.Distinct < key?.Values.Count;
+        return (mayUseKey || isIntegerId) && key is not null && !hasStation
             && !type.Fields.Exists(found => found.IsInValue && key.Values.All(value => found.TextAt(value.Key) == value.Value.ToString()))
             ? selection.Add("stationId", "key", "Uncertain: no field contains a station id, so the record key is used.")
             : selection;

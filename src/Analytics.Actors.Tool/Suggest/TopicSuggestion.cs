@@ -1,5 +1,4 @@
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Tool.Suggest;
@@ -66,9 +65,9 @@ internal sealed class TopicSuggestion
 
     private void DeclareGlobal()
     {
-        if (sample.Records.Find(record => sample.Encoded.KeyOf(record) is null && record.Key is not null) is { Key: var binary })
+        if (sample.Encoded.AdviseKeys(sample.Records) is { } advice)
         {
-            declaration.LeaveOpen("station", ["the record key"], $"No field contains a station id.{BinaryText.Advise(binary)}");
+            declaration.LeaveOpen("station", ["the record key"], $"No field contains a station id.{advice}");
             return;
         }
 

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Engine.Outputs;
+using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Tests.Engine.Stations.Tables;
 
 namespace Analytics.Actors.Tests.Engine.Outputs;
@@ -58,6 +59,13 @@ public class ResultRowTests
     {
         var text = Encoding.UTF8.GetBytes($$"""{ "topics": { "T": {} }, "modules": { {{module}} } }""");
         global::Analytics.Actors.Charging.ChargingPipeline.Read(text, "pipeline").Problems.ShouldHaveSingleItem().ToString().ShouldContain(problem);
+    }
+
+    [Fact]
+    public void The_same_columns_are_no_change_of_the_pipeline()
+    {
+        const string Modules = $$""" "modules": { "m": { "topics": ["T"], "uploadFormat": "rows" {{Columns}} } } """;
+        ConfigurationPlan.Of(TableRig.PipelineOf("", Modules), TableRig.PipelineOf("", Modules)).Changes.ShouldBeEmpty();
     }
 
     /// <param name="keys">Null for single results.</param>

@@ -18,6 +18,8 @@ public class KeyFormatTests
     [InlineData("LongSerializer", "5331", null)]
     [InlineData(null, "0000000000000031", null)]
     [InlineData(null, "31000000", null)]
+    [InlineData(null, "0931", null)]
+    [InlineData(null, "53303400", "S04")]
     [InlineData(null, "5331", "S1")]
     public void A_key_is_read_in_its_declared_format(string? format, string key, string? station)
     {

@@ -219,6 +219,18 @@ public sealed class TableTests : IDisposable
 
     private static string Value(RecordedLine line) => Encoding.UTF8.GetString(line.Value!);
 
+    [Theory]
+    [InlineData("Summe,,3", 2, "\"Summe\" is skipped")]
+    [InlineData("Total,2024-01-13,3", 3, "\"Total\" is read as data")]
+    [InlineData("All sites,,3", 3, "\"All sites\" is read as data")]
+    public void A_row_of_totals_does_not_become_a_station_without_a_warning(string row, int count, string warning)
+    {
+        List<string> warnings = [];
+        var file = Write("t.csv", $"stationId,at,kw\nS1,2024-01-13 01:00,1\nS2,2024-01-13 01:00,2\n{row}");
+        Read(file, new FileSettings { Warnings = warnings }).Count.ShouldBe(count);
+        warnings.Count(text => text.Contains(warning, StringComparison.Ordinal)).ShouldBe(1);
+    }
+
     private static List<RecordedLine> Read(string file, FileSettings? settings = null)
     {
         using var input = RecordInput.Open(PipelineFiles.Valid(Pipeline), [file], settings ?? new FileSettings());

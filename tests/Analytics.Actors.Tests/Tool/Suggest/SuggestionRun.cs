@@ -34,6 +34,9 @@ internal sealed class SuggestionRun
             .DistinctBy(order => order["transactionSerialNo"]!.ToString()).OrderBy(order => (string?)order["startChargeTime"], StringComparer.Ordinal),
     ];
 
+    /// <summary>The stations that have lost data to a delete.</summary>
+    public IEnumerable<string> Removed => events.Where(traced => (string?)traced["event"] == "removed").Select(traced => (string)traced["station"]!);
+
     public JsonNode Last(string declaration) => Inputs(declaration).LastOrDefault().ShouldNotBeNull(Text);
 
     /// <summary>The values of a series from 08:00 on 4 November 2025, hour by hour and gun by gun. A missing value is 0.</summary>

@@ -338,6 +338,19 @@ public class TableChangeTests
     }
 
     [Fact]
+    public void A_state_that_its_producer_omits_has_its_default()
+    {
+        var rig = new TableRig("""
+            "time": "at", "period": "10min", "window": 3, "triggers": true,
+            "shape": { "kind": "grid", "times": "at", "rowSeries": [{ "from": "status", "kind": "state", "in": ["CHARGING"], "default": "IDLE" }] }
+            """);
+        rig.Send(null, $$"""{"stationId":"S1","at":{{FirstMs}},"status":"CHARGING"}""");
+        foreach (var minute in (int[])[5, 15, 25]) rig.Send(null, Row(1, "S1", minute: minute));
+        rig.Windows()["S1"]["status"]!.AsArray().Sum(share => (double?)share).ShouldBe(0.5);
+        rig.Node.DeadLetters.ShouldBeEmpty();
+    }
+
+    [Fact]
     public void A_frame_cannot_pose_as_a_change()
     {
         var rig = new TableRig(""" "ocpp": "status" """);

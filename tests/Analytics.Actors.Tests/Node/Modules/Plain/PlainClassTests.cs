@@ -82,7 +82,9 @@ public sealed class PlainClassTests
     {
         (await ResultOfAsync(new { PeakKw = double.NaN, Some = new float?[] { float.NaN }, ById = new Dictionary<double, int> { [0.5] = 1 } }))
             .ShouldBe(Quoted("{'peakKw':null,'some':[null],'byId':{'0.5':1}}"));
-        (await ResultOfAsync(new Discharge(5))).ShouldBe(Quoted("{'$type':'discharge','kw':5}"));
+        (await ResultOfAsync(new { Kw = 11.0, Share = 1f, Price = 2m, Hours = new double?[] { 3, 0.5 }, Count = 2 }))
+            .ShouldBe(Quoted("{'kw':11.0,'share':1.0,'price':2.0,'hours':[3.0,0.5],'count':2}"));
+        (await ResultOfAsync(new Discharge(5))).ShouldBe(Quoted("{'$type':'discharge','kw':5.0}"));
         warnings.ShouldBeEmpty();
         (await ResultOfAsync(new { Ratio = double.PositiveInfinity })).ShouldBe(Quoted("{'ratio':null}"));
         await ResultOfAsync(new { Range = (Low: 1, High: 2) });
