@@ -9,7 +9,7 @@ namespace Analytics.Actors.Integration.Kafka;
 [Trait(Tier.Trait, Tier.Gate)]
 public sealed class RowsOnKafkaTests
 {
-    private const string Output = Cluster.Evaluation, Module = "evaluation_model";
+    private const string Output = Cluster.Evaluation, Module = "evaluation_model", Filler = "filler";
 
     private const string Pipeline = """
         {
@@ -62,13 +62,11 @@ public sealed class RowsOnKafkaTests
         history.Select(entry => (double)entry!["result"]!["kw"]!).Order().ShouldBe([1, 3, 17]);
         await CheckTypedReaderAsync();
 
-        await admin.ConfigureAsync(Output, "min.cleanable.dirty.ratio", "0");
-        await admin.ConfigureAsync(Output, "max.compaction.lag.ms", "100");
-        await admin.ConfigureAsync(Output, "cleanup.policy", "compact");
+        await node.StopAsync();
+        await CompactAsync(kafka.Bootstrap, admin);
         await Wait.UntilAsync(async () => (written = await ReadAllAsync(kafka.Bootstrap, admin)).Count == 3, Limit, () => $"3 rows, not {written.Count}");
         written.Select(record => $"{record.Key}={(record.Value is null ? "deleted" : JsonNode.Parse(record.Value)!["payload"]!["kw"])}").Order()
             .ShouldBe(["S1=17.0", "S2=4.0", "S3=deleted"]);
-        await node.StopAsync();
 
         async Task PutAsync(string operation, int id, string station, int kw)
         {
@@ -100,6 +98,17 @@ public sealed class RowsOnKafkaTests
         }
     }
 
+    // The cleaner skips the newest segment. A record that is much later than the rows starts another one.
+    private static async Task CompactAsync(string bootstrap, KafkaAdmin admin)
+    {
+        await admin.ConfigureAsync(Output, "min.cleanable.dirty.ratio", "0");
+        await admin.ConfigureAsync(Output, "segment.ms", "1000");
+        await admin.ConfigureAsync(Output, "cleanup.policy", "compact");
+        using var producer = new ProducerBuilder<string, string>(new ProducerConfig { BootstrapServers = bootstrap }).SetLogHandler((_, _) => { }).Build();
+        var later = new Message<string, string> { Key = Filler, Value = "{}", Timestamp = new Timestamp(DateTime.UtcNow.AddMinutes(1)) };
+        for (var partition = 0; partition < Cluster.Partitions; partition++) await producer.ProduceAsync(new TopicPartition(Output, partition), later);
+    }
+
     private static async Task<List<Message<string, string?>>> ReadAllAsync(string bootstrap, KafkaAdmin admin)
     {
         var options = new ConsumerConfig { BootstrapServers = bootstrap, GroupId = "rows-test", EnablePartitionEof = true, EnableAutoCommit = false };
@@ -111,7 +120,7 @@ public sealed class RowsOnKafkaTests
             while (consumer.Consume(Limit).ShouldNotBeNull() is { IsPartitionEOF: false } record) records.Add(record.Message);
         }
 
-        return records;
+        return records.FindAll(record => record.Key != Filler);
     }
 
     private sealed record Total(double Kw, double[] All, string Note);

@@ -177,7 +177,9 @@ internal sealed class SpanWindow : TopicWindow
         var entries = EntriesOf(span);
         Context.SpanEntries.Times.ResolvedMs = timeMs;
         if (StoredItems.FormOf(Context.SpanEntries, item, recordMs, nowMs) is not { } stored) return true;
-        if (StoredItems.Without(entries, stored) is not { } others) return false;
+        // A list can be long, so it is not copied.
+        var others = entries is not AppendWindow list ? StoredItems.Without(entries, entry => entry == stored) : list.TryRemove(stored.Span) ? list : null;
+        if (others is null) return false;
         span.Replace(others);
         if (others.IsEmpty && span.ClosedMs is null) Drop(span);
         else MarkChanged(span, nowMs);

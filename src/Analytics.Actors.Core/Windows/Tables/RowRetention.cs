@@ -1,7 +1,6 @@
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Records.Json;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Windows.Tables;

@@ -1,5 +1,4 @@
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Windows.Items;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Windows.Tables;
@@ -26,13 +25,6 @@ internal static class StoredItems
         window.Apply([item], recordMs, clockMs);
         context.Times.TakeWarnings();
         return Of(window) is [var stored] ? stored.Item : null;
-    }
-
-    /// <summary>Returns the window without an item, or null if it lacks the item. A list can be long, so it is not copied.</summary>
-    public static TopicWindow? Without(TopicWindow window, ByteString item)
-    {
-        if (window is AppendWindow list) return list.TryRemove(item.Span) ? list : null;
-        return Without(window, entry => entry == item);
     }
 
     /// <summary>Returns a copy of the window without its newest item that matches, or null if none does.</summary>

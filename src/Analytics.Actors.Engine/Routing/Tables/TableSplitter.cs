@@ -5,7 +5,6 @@ using Analytics.Actors.Core.Records.Changes;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
-using Analytics.Actors.Core.Windows.Devices;
 using Analytics.Actors.Core.Windows.Tables;
 using Google.Protobuf;
 using Kind = Analytics.Actors.Core.Protocol.RowChange.Types.Kind;

@@ -8,7 +8,6 @@ using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Modules.States;
-using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Node.Workers.Output;
 
 namespace Analytics.Actors.Node.Modules.Plain;
