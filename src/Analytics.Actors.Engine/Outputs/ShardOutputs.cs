@@ -165,8 +165,11 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     public void DeleteRows(string station, long nowMs)
     {
         foreach (var module in settings.Pipeline.Modules.Values.Where(module => module is { Enabled: true, UploadFormat: UploadFormat.Rows }))
-            Add(module.OutputTopic, station, [], "", nowMs, default, rowHeader: Header.DeletedRow);
+            DeleteRow(module, station, nowMs);
     }
+
+    public void DeleteRow(ModuleConfiguration module, string station, long nowMs) =>
+        Add(module.OutputTopic, station, [], "", nowMs, default, rowHeader: Header.DeletedRow);
 
     /// <summary>Returns null if a record may fit into the topic. Otherwise describes its size and the limit, as the rest of a sentence.</summary>
     /// <param name="recordBytes">The <see cref="RecordSize"/>.</param>

@@ -4,6 +4,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Engine.Batches;
 using Analytics.Actors.Engine.Outputs;
+using Analytics.Actors.Engine.Stations.Tables;
 
 namespace Analytics.Actors.Engine.Stations;
 
@@ -26,6 +27,8 @@ internal static class CallOutcomes
                     module, station.Id,
                     UploadWriter.Single(station.Id, module.Name, outcome.Json, trigger.Span, provenance, nowMs),
                     trigger.Span is { } span ? $"{module.Name}:{span.Start}" : "", UploadVersion.Of(provenance), nowMs, trigger.Traces) : null;
+                // The call may have started before its last row was deleted.
+                if (isAlone) ObsoleteResults.Delete(station, module, nowMs);
                 Report(station, trigger, Outcome.Result, outcome.Json, "", nowMs, outcome.DurationUs, outcome.Version, startMs);
                 return alone;
             case CallOutcomeKind.Nothing:

@@ -25,6 +25,9 @@ internal readonly struct TopicItems(TopicConfiguration topic, in StationEvent st
 
     /// <summary>For a table, the edit that has added the items.</summary>
     public TableEdit? Edit { get; init; }
+
+    /// <summary>True if there are no items, because deleted rows have already left the window.</summary>
+    public bool IsRemoval { get; init; }
 }
 
 /// <summary>
@@ -164,6 +167,9 @@ internal sealed class DerivedItems(ShardSettings settings, ShardOutputs outputs)
         samples[sampleCount] = sample;
         local.Add(new LocalItem(view, default, origin, sampleCount++));
     }
+
+    /// <summary>Triggers the modules of a table whose window has lost rows.</summary>
+    public void AddRemoval(TopicConfiguration topic, in ItemOrigin origin) => groups.Add(new TopicItems(topic, EventOf(topic.Name, origin)) { IsRemoval = true });
 
     public void Reject(string topic, Rejection reason, ReadOnlyMemory<byte> item, in ItemOrigin origin) =>
         RejectData(topic, reason, RowChanges.DataOf(item), origin);

@@ -7,6 +7,7 @@ using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Devices;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Stations.Items;
+using Analytics.Actors.Engine.Stations.Tables;
 using Analytics.Actors.Engine.Stations.Timers;
 
 namespace Analytics.Actors.Engine.Stations;
@@ -140,13 +141,16 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
             isWarm &= group.Event.IsWarm;
             if (group.IsTombstone)
             {
+                var emptiesTable = group.Topic.IsTable && !group.Event.IsWarm && Windows.Find(group.Topic.Name) is { IsEmpty: false };
                 Remove(group.Topic, group.Event, nowMs);
+                if (emptiesTable) ObsoleteResults.Delete(this, group.Topic, nowMs);
                 continue;
             }
 
             // A slot that closes captures the other windows at once, so they are updated before it.
             var window = Windows.Of(this, group.Topic);
-            if (window.HasSlots) withSlots.Add(index);
+            if (group.IsRemoval) triggers.Add(window, new WindowChange(true, []) { Triggers = true }, index);
+            else if (window.HasSlots) withSlots.Add(index);
             else Receive(window, groups, index, ref triggers, ref withSpans, nowMs);
         }
 

@@ -67,7 +67,8 @@ internal ref struct WindowTriggers(
     private static string SkipReasonOf(TopicWindow window, in WindowChange change) =>
         change.Rejected is [var rejected, ..] ? $"invalid: {rejected.Reason}" : window.SkipReason;
 
-    private readonly bool HasRecordBatches(TopicWindow window, int group) => window.Topic.BatchesByRecord && groups[group].Event.HasRecord;
+    private readonly bool HasRecordBatches(TopicWindow window, int group) =>
+        window.Topic.BatchesByRecord && groups[group] is { Event.HasRecord: true, IsRemoval: false };
 
     private void Merge(TopicWindow window, int group)
     {

@@ -41,6 +41,9 @@ internal sealed class TableEdit(TableState table, TopicWindow window, long clock
     /// <summary>True if the window needs <see cref="Reset"/> before it receives the new items, and <see cref="Refill"/> afterwards.</summary>
     public bool IsStale { get => field || stale.Count > 0; private set; }
 
+    /// <summary>True after <see cref="Refill"/> if deletes alone have changed the window, and it still has data.</summary>
+    public bool HasChangedInput { get; private set; }
+
     private WindowContext Context => window.Context;
     private TopicConfiguration Topic => window.Topic;
 
@@ -109,6 +112,7 @@ internal sealed class TableEdit(TableState table, TopicWindow window, long clock
     public TopicWindow Refill(TopicWindow current)
     {
         if (table is { Rows: [var only], Base.IsEmpty: true } && ReferenceEquals(only, lastPut)) return current;
+        var before = Added.Count == 0 ? current.Save() : null;
         var devices = Topic.Shape == ShapeKind.Devices && stale.Count > 0 ? StaleDevices() : null;
         var filled = table.Base.IsEmpty ? Reset(current) : TopicWindows.Load(Context, table.Base.Span);
         foreach (var row in RowRetention.Shown(Topic, table.Rows))
@@ -118,6 +122,7 @@ internal sealed class TableEdit(TableState table, TopicWindow window, long clock
         }
 
         Context.Times.TakeWarnings();
+        HasChangedInput = before is not null && !filled.IsEmpty && !before.AsSpan().SequenceEqual(filled.Save());
         return filled;
     }
 

@@ -21,7 +21,7 @@ internal sealed class GlobalRecords(ShardSettings settings, ShardOutputs outputs
         var window = globals.Of(topic);
         var clockMs = window.Context.GroupClock.At(nowMs);
         var edit = topic.IsTable ? Edit(window, arrival, clockMs, nowMs) : null;
-        if (edit is { IsStale: true }) window = edit.Reset(window);
+        if (edit is { IsStale: true, Added.Count: > 0 }) window = edit.Reset(window);
         var items = edit is null ? arrival.Items.Span : edit.Added.ToArray();
         var received = new WindowEvent(items, arrival.TimestampMs) { IsWarm = arrival.IsWarm };
         var change = items.IsEmpty ? new WindowChange(false, []) : window.Receive(received, clockMs);
@@ -35,6 +35,7 @@ internal sealed class GlobalRecords(ShardSettings settings, ShardOutputs outputs
         }
 
         if (edit is { IsStale: true }) Refill(edit, window);
+        if (edit is { HasChangedInput: true }) change = change with { Changed = true, Triggers = !arrival.IsWarm };
         if (!change.Changed) return;
         globals.Touch(topic.Name);
         outputs.Raise(new GlobalCached(outputs.Shard, topic.Name));

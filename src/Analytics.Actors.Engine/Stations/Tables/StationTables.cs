@@ -94,6 +94,9 @@ internal sealed class StationTables(ShardSettings settings, ShardOutputs outputs
 
         edit.RemoveEnded();
         Follow(window, edit, origin);
+        // A withdrawal can arrive after later rows. Its result must not seem older than theirs.
+        if (edit.HasChangedInput && !origin.IsWarm)
+            delivery.AddRemoval(topic, origin with { TimestampMs = table.Rows.Select(row => row.Version.TimestampMs).Append(origin.TimestampMs).Max() });
         if (rows is not null) Complete(rows, hasData: edit.Added.Count > 0 || !Actor.Windows.Of(Actor, topic).IsEmpty);
         return edit;
     }
@@ -192,6 +195,7 @@ internal sealed class StationTables(ShardSettings settings, ShardOutputs outputs
         if (edit.IsStale) Actor.Windows.Replace(Actor, edit.Added.Count > 0 ? edit.Reset(window) : edit.Refill(window));
         var hasRemoved = edit.Added.Count == 0 && (edit.IsStale || edit.Ended.Exists(row => row.RecordMs is not null));
         if (hasRemoved) Actor.DataRemoved(delivery.NowMs);
+        if (hasRemoved && !origin.IsWarm) ObsoleteResults.Delete(Actor, topic, delivery.NowMs);
         if (hasRemoved && settings.DetailedEvents) outputs.Raise(new RowRemoved(outputs.Shard, Actor.Id, topic.Name));
         foreach (var (reason, item) in edit.Rejected) delivery.Reject(topic.Name, reason, item, origin);
         ForgetKeys(topic, edit.Dropped, origin);

@@ -157,7 +157,7 @@ public sealed class ApplicationServiceTests
 
         await cluster.SendAsync("METERS", 0, """[{"stationId":"S1","kw":1},{"stationId":"S2","kw":2}]""", RecomputeCluster.NowMs);
 
-        (await platform.ReadAsync("MODULE-OUTPUT-M", 1))[0].ToJsonString().ShouldBe("""{"total":9}""");
+        (await platform.ReadAsync("MODULE-OUTPUT-M", 1))[0].ToJsonString().ShouldBe("""{"total":9.0}""");
         used.Distinct().Count().ShouldBe(3);
         await log.WaitFor("An actor of analytics has the price 3");
         var node = host.Services.GetRequiredService<AnalyticsService>().Node!.Context;

@@ -21,7 +21,7 @@ public class TableChangeTests
     private const string One = """{"id":1}""", Two = """{"id":2}""";
 
     [Fact]
-    public void A_delete_calls_no_module_and_leaves_nothing_in_the_store()
+    public void The_last_delete_calls_no_module_and_leaves_nothing_in_the_store()
     {
         var rig = new TableRig(Table);
         rig.Insert(One, Row(1, "S1"));
@@ -30,6 +30,20 @@ public class TableChangeTests
         rig.Delete(One, One);
         rig.Node.Calls.Count.ShouldBe(1);
         rig.StoredRows().Where(row => row.Key.Contains("\u001fT", StringComparison.Ordinal)).ShouldBeEmpty();
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_delete_calls_the_module_in_its_own_batch_if_it_changes_the_input(bool hasPreviousRow)
+    {
+        var rig = new TableRig($"""{Table}, "window": 2, "fields": ["id"] """);
+        foreach (var id in (int[])[1, 2, 3]) rig.Insert($$"""{"id":{{id}}}""", Row(id, "S1"));
+        rig.Delete(One, hasPreviousRow ? Row(1, "S1") : One);
+        rig.Node.Calls.Count.ShouldBe(3);
+        rig.Delete(Two, hasPreviousRow ? Row(2, "S1") : Two);
+        rig.Node.Calls.Skip(3).ShouldHaveSingleItem().Input["id"]!.ToJsonString().ShouldBe("[3]");
+        rig.Node.Uploads("m").Count(upload => upload["batch_id"]!.ToString().StartsWith("T:S1:", StringComparison.Ordinal)).ShouldBe(1);
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Simulation;
 using FsCheck;
@@ -65,6 +66,41 @@ public class TableProperties
             Describe(changed, table).ShouldBe(Describe(snapshot, table), $"seed {seed}");
             changed.Node.DeadLetterReasons.Except(["late-entry"]).ShouldBeEmpty($"seed {seed}");
         }).Check(TestSeed.Config.WithMaxTest(8));
+
+    [Theory]
+    [InlineData("devices", "KeyOnly")]
+    [InlineData("devices", "WholeRows")]
+    [InlineData("list by time", "Tombstones")]
+    [InlineData("newest row", "StationKey")]
+    [InlineData("newest time", "Canal")]
+    public void After_a_burst_of_changes_the_newest_result_rows_equal_those_of_a_snapshot(string declaration, string form) =>
+        Prop.ForAll(Gen.Choose(0, int.MaxValue).ToArbitrary(), seed =>
+        {
+            var encoder = new ChangeEncoder(FormOf(form), TableRig.FirstMs);
+            var table = encoder.NewTable(new Random(seed));
+            var changed = Echoing($""" "unwrap": "{encoder.Unwrap}", {Declarations[declaration]} """, seed);
+            for (var count = 0; count < 40; count++)
+                foreach (var (key, value) in encoder.Encode(table.Next())) changed.Write(key, value);
+            var snapshot = Echoing(Declarations[declaration], seed);
+            foreach (var row in table.Rows) snapshot.Write(null, encoder.Plain(row).ToJsonString());
+            NewestRows(changed).ShouldBe(NewestRows(snapshot), $"seed {seed}");
+        }).Check(TestSeed.Config.WithMaxTest(20));
+
+    private static TableRig Echoing(string topic, int seed)
+    {
+        var rig = new TableRig(topic, """ "modules": { "m": { "topics": ["T"], "uploadFormat": "rows" } } """, new CoreNodeOptions { Shards = 3, Seed = seed });
+        rig.Node.Module("m", call => CoreNode.Result($$"""{"seen":{{(call.Input["all"] ?? call.Input["id"])?.ToJsonString() ?? "null"}}}"""));
+        return rig;
+    }
+
+    // The content of a compacted output topic.
+    private static string NewestRows(TableRig rig)
+    {
+        rig.Node.Run();
+        rig.Node.Advance(120_000);
+        var newest = rig.Node.Logs("MODULE-OUTPUT-M").GroupBy(row => Encoding.UTF8.GetString(row.Key!), (station, rows) => (station, rows.Last().Value));
+        return string.Join('\n', newest.Where(row => row.Value.Length > 0).Select(row => $"{row.station} {JsonNode.Parse(row.Value)!["seen"]?.ToJsonString()}").Order());
+    }
 
     private static ChangeForm FormOf(string name) => Enum.TryParse<ChangeForm>(name, out var form) ? form : ChangeForm.WholeRows;
 
