@@ -195,13 +195,17 @@ internal sealed record ViewItemDiverted(
     : ShardEvent(Shard);
 
 /// <summary>An upload or a single result was added to the outbox.</summary>
-internal sealed record Uploaded(ShardId Shard, string Topic, string Key, ReadOnlyMemory<byte> Value, BatchRevision? Revision = null) : ShardEvent(Shard)
+internal record Uploaded(ShardId Shard, string Topic, string Key, ReadOnlyMemory<byte> Value, BatchRevision? Revision = null) : ShardEvent(Shard)
 {
-    /// <summary>The header <see cref="Header.Row"/> if the value is a row.</summary>
-    public string? RowHeader { get; init; }
-
     /// <summary>The value, or the single result that a row stands for.</summary>
-    public ReadOnlyMemory<byte> Standard => ResultRows.ToSingle(Value, RowHeader);
+    public virtual ReadOnlyMemory<byte> Standard => Value;
+}
+
+/// <summary>An upload in the format <c>rows</c>.</summary>
+/// <param name="RowHeader">The value of <see cref="Header.Row"/>.</param>
+internal sealed record RowUploaded(ShardId Shard, string Topic, string Key, ReadOnlyMemory<byte> Value, string RowHeader) : Uploaded(Shard, Topic, Key, Value)
+{
+    public override ReadOnlyMemory<byte> Standard => ResultRows.ToSingle(Value, RowHeader);
 }
 
 /// <summary>Records of a partition were applied after related records with a later timestamp.</summary>

@@ -142,7 +142,7 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
         }
 
         var origin = Add(topic, key, value, batchId, nowMs, traces, version, revision, resultId, rowHeader);
-        Raise(new Uploaded(shard, topic, key, value, revision) { RowHeader = rowHeader });
+        Raise(rowHeader is null ? new Uploaded(shard, topic, key, value, revision) : new RowUploaded(shard, topic, key, value, rowHeader));
         return origin;
     }
 

@@ -169,7 +169,8 @@ internal sealed class DerivedItems(ShardSettings settings, ShardOutputs outputs)
     }
 
     /// <summary>Triggers the modules of a table whose window has lost rows.</summary>
-    public void AddRemoval(TopicConfiguration topic, in ItemOrigin origin) => groups.Add(new TopicItems(topic, EventOf(topic.Name, origin)) { IsRemoval = true });
+    public void AddRemoval(TopicConfiguration topic, in ItemOrigin origin) =>
+        groups.Add(new TopicItems(topic, EventOf(topic.Name, origin)) { IsRemoval = true });
 
     public void Reject(string topic, Rejection reason, ReadOnlyMemory<byte> item, in ItemOrigin origin) =>
         RejectData(topic, reason, RowChanges.DataOf(item), origin);

@@ -99,7 +99,7 @@ internal sealed class TraceObserver(
             case RecordFiltered skipped:
                 Print("skipped", ("topic", skipped.Topic));
                 break;
-            case Uploaded { RowHeader: not null } row:
+            case RowUploaded row:
                 Print("upload", ("topic", row.Topic), ("key", row.Key), ("value", row.Value), ("single", row.Standard));
                 break;
             case Uploaded uploaded when TakeHandled(uploaded) is { } module:

@@ -148,6 +148,7 @@ public class TableChangeTests
 
         foreach (var id in (int[])[1, 2, 3]) rig.Insert($$"""{"id":{{id}}}""", Row(id, "x"));
         rig.Node.Restart();
+        Seen().ShouldBe("[1,2,3]");
         rig.Delete(Two, Two);
         rig.Update(One, Row(1, "y"));
         Seen().ShouldBe("[1,3]");

@@ -31,18 +31,18 @@ public sealed class InputBindingTests
     [InlineData(typeof(DateOnly), "'2025-11-04'")]
     [InlineData(typeof(DateOnly), "'2025-11-04T00:00:00+08:00'", "'2025-11-04'")]
     [InlineData(typeof(Status), "2")]
-    [InlineData(typeof(Converted), "{'all':[1,2]}", "{'all':[1,2],'day':'Monday'}")]
-    [InlineData(typeof(Converted), "{'all':1,'day':'Friday'}", "{'all':[1],'day':'Friday'}")]
+    [InlineData(typeof(Converted), "{'all':[1,2]}", "{'all':[1.0,2.0],'day':'Monday'}")]
+    [InlineData(typeof(Converted), "{'all':1,'day':'Friday'}", "{'all':[1.0],'day':'Friday'}")]
     [InlineData(typeof(TimeSpan), "'P-1DT23H0M0S'", "'-01:00:00'")]
     [InlineData(typeof(float[]), "[1.5,null]")]
     [InlineData(typeof(ReadOnlyMemory<double>), "[1.5,null]")]
     [InlineData(typeof(ImmutableArray<int?>), "[1,null]")]
-    [InlineData(typeof(IReadOnlyList<List<double>>), "[[1],[null,2]]")]
-    [InlineData(typeof(double[][]), "[1,2]", "[[1,2]]")]
-    [InlineData(typeof(Dictionary<int, double>), "{'1':2,'2':null}")]
-    [InlineData(typeof(double[,]), "[[1,2],[null,4]]")]
+    [InlineData(typeof(IReadOnlyList<List<double>>), "[[1],[null,2]]", "[[1.0],[null,2.0]]")]
+    [InlineData(typeof(double[][]), "[1,2]", "[[1.0,2.0]]")]
+    [InlineData(typeof(Dictionary<int, double>), "{'1':2,'2':null}", "{'1':2.0,'2':null}")]
+    [InlineData(typeof(double[,]), "[[1,2],[null,4]]", "[[1.0,2.0],[null,4.0]]")]
     [InlineData(typeof(JsonElement), "{'a':[1]}")]
-    [InlineData(typeof(Members), "{'peak_kw':1,'LIMIT':2,'seen':[3],'x-y':4}", "{'limit':2,'seen':[3],'x-y':4,'cap':5,'peakKw':1}")]
+    [InlineData(typeof(Members), "{'peak_kw':1,'LIMIT':2,'seen':[3],'x-y':4}", "{'limit':2,'seen':[3],'x-y':4,'cap':5,'peakKw':1.0}")]
     [InlineData(typeof(Defaults), "{'factor':null}", "{'factor':1.5,'day':'monday','note':null}")]
     public async Task A_value_arrives_in_its_natural_type(Type type, string value, string? expected = null) =>
         (await EchoAsync(type, value)).GetRawText().ShouldBe(Quoted(expected ?? value));
@@ -131,7 +131,7 @@ public sealed class InputBindingTests
     public async Task A_window_is_a_list_from_its_first_entry_and_the_module_owns_that_list(string fields)
     {
         var run = await OfAsync($"'window': 3, {fields}", "", ["'kw': null", "'kw': 2", "'kw': 3"], PlainModule.From("m", new Overwriter()));
-        run.EnsureSuccess().ResultsOf("m").Select(result => result.GetProperty("kw").GetRawText()).ShouldBe(["[null]", "[null,2]", "[null,2,3]"]);
+        run.EnsureSuccess().ResultsOf("m").Select(result => result.GetProperty("kw").GetRawText()).ShouldBe(["[null]", "[null,2.0]", "[null,2.0,3.0]"]);
     }
 
     [Theory]
@@ -147,11 +147,11 @@ public sealed class InputBindingTests
     [Theory]
     [InlineData("[]")]
     [InlineData("[null,null]")]
-    [InlineData("[1,2]")]
+    [InlineData("[1.0,2.0]")]
     public async Task The_first_list_of_a_window_is_one_row(string first)
     {
         var run = await OfAsync("'window': 3, 'fields': ['kw']", "", [$"'kw': {first}", "'kw': [3]"], EchoOf(typeof(double[][])));
-        run.EnsureSuccess().ResultsOf("m").Select(result => result.GetProperty("kw").GetRawText()).ShouldBe([$"[{first}]", $"[{first},[3]]"]);
+        run.EnsureSuccess().ResultsOf("m").Select(result => result.GetProperty("kw").GetRawText()).ShouldBe([$"[{first}]", $"[{first},[3.0]]"]);
     }
 
     [Fact]
