@@ -79,7 +79,7 @@ public class SuggestedTopicTests
         var records = Records("MeterValues", 20, (number, atMs) => $$"""{"connectorId":1,"meterValue":[{"timestamp":"{{Utc(atMs)}}"}]}""");
         var refusal = Should.Throw<BadArgumentsException>(
             () => Propose("MeterValues", [.. records.Select((record, number) => record with { Key = Encoding.UTF8.GetBytes($"CP{number % 4}") })]));
-        refusal.Message.ShouldContain("Candidates: key (4 distinct).");
+        refusal.Message.ShouldContain("Candidates: key (4 distinct), connectorId");
         refusal.Message.ShouldContain("\"station\": null");
     }
 
