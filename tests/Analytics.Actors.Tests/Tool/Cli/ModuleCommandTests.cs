@@ -196,7 +196,7 @@ public sealed class ModuleCommandTests : IDisposable
     public async Task The_example_of_the_README_reads_a_price_in_quotes_as_a_number()
     {
         var (example, records) = (Path.Combine(Tidy.Repository.Root, "docs", "example"), Path.Combine(folder, "quoted.jsonl"));
-        await File.WriteAllTextAsync(records, (await File.ReadAllTextAsync($"{example}/records.jsonl")).Replace("\"pricePerKw\": 2", "\"pricePerKw\": \"2\""));
+        await File.WriteAllTextAsync(records, (await File.ReadAllTextAsync($"{example}/records.jsonl")).Replace("\"pricePerKw\": 2.0", "\"pricePerKw\": \"2\""));
         (await CommandRun.RunAsync("trace", "--records", records, "--pipeline", $"{example}/pipeline.json")).Output.ShouldContain("\"cost\":80");
     }
 
