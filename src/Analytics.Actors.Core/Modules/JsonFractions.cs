@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Numerics;
 using System.Text.Json;
 using Analytics.Actors.Core.Records.Json;
 
@@ -10,11 +11,7 @@ public static class JsonFractions
     private const int BytesMax = 40;
 
     /// <summary>Writes a number as a value, such as 11.0. NaN and infinity become null.</summary>
-    public static void WriteFractionValue(this Utf8JsonWriter json, double number)
-    {
-        if (double.IsFinite(number)) json.WriteFraction(number);
-        else json.WriteNullValue();
-    }
+    public static void WriteFractionValue(this Utf8JsonWriter json, double number) => json.WriteFraction(number);
 
     /// <summary>Writes a number as a field, such as 11.0. NaN and infinity become null.</summary>
     public static void WriteFraction(this Utf8JsonWriter json, string name, double number)
@@ -23,9 +20,14 @@ public static class JsonFractions
         json.WriteFractionValue(number);
     }
 
-    /// <summary>Writes a finite number.</summary>
-    internal static void WriteFraction<T>(this Utf8JsonWriter json, T number) where T : IUtf8SpanFormattable
+    internal static void WriteFraction<T>(this Utf8JsonWriter json, T number) where T : INumberBase<T>
     {
+        if (!T.IsFinite(number))
+        {
+            json.WriteNullValue();
+            return;
+        }
+
         Span<byte> text = stackalloc byte[BytesMax];
         number.TryFormat(text, out var length, default, CultureInfo.InvariantCulture);
         if (JsonText.IsInteger(text[..length]))

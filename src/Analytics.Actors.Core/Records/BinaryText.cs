@@ -20,7 +20,9 @@ internal static class BinaryText
     {
         var mayBeInteger = KeyFormats.IntegerSerializerOf(bytes.Length) is not null;
         if (mayBeInteger && bytes[0] < ' ') return true;
-        var text = !mayBeInteger ? bytes.TrimEnd((byte)0) : bytes is [_, _, _, .., 0] ? bytes[..^1] : bytes;
+        var text = bytes;
+        if (!mayBeInteger) text = bytes.TrimEnd((byte)0);
+        else if (bytes.Length > sizeof(short) && bytes[^1] == 0) text = bytes[..^1];
         return text.ContainsAnyInRange((byte)0, (byte)8) || text.ContainsAnyInRange((byte)14, (byte)31) || !Utf8.IsValid(text);
     }
 

@@ -9,6 +9,7 @@ using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows.Tables;
 using Analytics.Actors.Core.Windows.Validation;
+using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Windows.Items;
 
@@ -177,14 +178,19 @@ internal sealed class SpanWindow : TopicWindow
         var entries = EntriesOf(span);
         Context.SpanEntries.Times.ResolvedMs = timeMs;
         if (StoredItems.FormOf(Context.SpanEntries, item, recordMs, nowMs) is not { } stored) return true;
-        // A list can be long, so it is not copied.
-        var others = entries is not AppendWindow list ? StoredItems.Without(entries, entry => entry == stored) : list.TryRemove(stored.Span) ? list : null;
-        if (others is null) return false;
+        if (Without(entries, stored) is not { } others) return false;
         span.Replace(others);
         if (others.IsEmpty && span.ClosedMs is null) Drop(span);
         else MarkChanged(span, nowMs);
         MarkChanged();
         return true;
+    }
+
+    private static TopicWindow? Without(TopicWindow entries, ByteString item)
+    {
+        // A list can be long, so it is not copied.
+        if (entries is AppendWindow list) return list.TryRemove(item.Span) ? list : null;
+        return StoredItems.Without(entries, entry => entry == item);
     }
 
     private void MarkChanged(SpanBucket span, long nowMs)

@@ -159,8 +159,7 @@ internal static class ResultSerializer
         public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options)
         {
             if (T.IsInfinity(value)) NoteLoss("is infinite, and becomes null. Return a finite number, NaN or null");
-            if (T.IsFinite(value)) writer.WriteFraction(value);
-            else writer.WriteNullValue();
+            writer.WriteFraction(value);
         }
     }
 }
