@@ -1,6 +1,6 @@
 namespace Analytics.Actors.Engine.Brokers;
 
-/// <summary>What a starting node does about brokers whose cluster id its store does not have.</summary>
+/// <summary>What a starting node does about brokers that its store does not recognize.</summary>
 internal enum Admission
 {
     /// <summary>The brokers have the logs that the positions refer to. The store records their id.</summary>
@@ -25,6 +25,9 @@ internal sealed record BrokerAdmission
     /// <summary>False for a new store, and for a store of a release that recorded no cluster id.</summary>
     public required bool HasClusterId { get; init; }
 
+    /// <summary>True if the brokers report the store's cluster id. Operators choose that id, so a mirror can have it too.</summary>
+    public bool HasSameClusterId { get; init; }
+
     /// <summary>Whether the brokers have a source topic with its stored id. Null if no topic has a stored id.</summary>
     public required bool? HasSameTopic { get; init; }
 
@@ -41,7 +44,7 @@ internal sealed record BrokerAdmission
     public required bool IsReader { get; init; }
 
     // A mirror can have the same offsets, so records are evidence only where no id contradicts them.
-    public bool HasSameLogs => HasSameTopic ?? (!HasClusterId && !HasOtherRecords);
+    public bool HasSameLogs => HasSameTopic ?? (HasSameClusterId || (!HasClusterId && !HasOtherRecords));
 
     public Admission Decide()
     {

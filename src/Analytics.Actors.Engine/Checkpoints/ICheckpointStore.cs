@@ -267,6 +267,9 @@ internal sealed record PartitionRow(TopicPartition Partition, int PartitionCount
     /// <summary>The <see cref="TopicId"/> of a partition whose log is on brokers that the store has left. No topic has this id.</summary>
     public const string LeftBehind = "left behind";
 
+    /// <summary>False on brokers without topic ids, and until the partition is read on brokers that the store has moved to.</summary>
+    public bool HasTopicId => TopicId is not ("" or LeftBehind);
+
     /// <summary>When the gap was recorded, in Unix milliseconds; -1 if there is no gap.</summary>
     public long GapAtMs { get; init; } = -1;
 

@@ -31,12 +31,13 @@ internal static class BrokerQueries
         return [.. proposals.Select(proposal => proposal.Rule.Split(' ', 2)).Where(parts => parts[1] == clusterId).Select(parts => parts[0])];
     }
 
-    /// <summary>Records a cluster id, unless another node has replaced the expected one in the meantime.</summary>
+    /// <summary>Records a cluster id, unless another node has adopted brokers in the meantime.</summary>
     /// <returns>True if the id was recorded.</returns>
     public static async ValueTask<bool> AdoptAsync(StoreSession session, BrokerAdoption adoption)
     {
         await session.LockSchemaAsync(hasTimeout: false).ConfigureAwait(false);
         if (await ReadClusterIdAsync(session).ConfigureAwait(false) != adoption.Expected) return false;
+        if (adoption.Proposer is { } node && await ReadRuleAsync(session, ProposalPrefix + node).ConfigureAwait(false) is null) return false;
         WriteRules(session, [new RoutingRule(ClusterRule, adoption.ClusterId)]);
         DeleteRules(session, ProposalPrefix);
         if (!adoption.RestartsSources) return true;

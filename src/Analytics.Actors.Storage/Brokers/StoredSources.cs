@@ -36,6 +36,9 @@ internal sealed record BrokerAdoption(string? Expected, string ClusterId, bool R
 {
     /// <summary>The time of the newest applied record. A restart of the sources erases the positions, but a return to their brokers must be noticed.</summary>
     public long? AppliedUntilMs { get; init; }
+
+    /// <summary>The node whose proposal must still exist. An adoption deletes all proposals, so brokers with the expected id are adopted only once.</summary>
+    public string? Proposer { get; init; }
 }
 
 /// <summary>What a switch of brokers writes. A partition without a row here restarts at its first record.</summary>

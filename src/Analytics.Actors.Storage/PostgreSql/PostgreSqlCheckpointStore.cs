@@ -68,7 +68,8 @@ internal sealed class PostgreSqlCheckpointStore : CheckpointStore
         var schema = address.Settings.ShouldSerialize("Search Path") ? await ReadSchemaAsync(session).ConfigureAwait(false) : null;
         var storeSchemas = schema is null ? await session.ReadAsync(BackupServer.StoreSchemasSql, row => row.Text(0)).ConfigureAwait(false) : [schema];
         var parameters = await session.ReadAsync("SELECT name FROM pg_settings", row => row.Text(0)).ConfigureAwait(false);
-        var server = new BackupServer(connection.PostgreSqlVersion.Major, schema, storeSchemas, parameters.ToHashSet(StringComparer.OrdinalIgnoreCase));
+        var schemas = await session.ReadAsync("SELECT nspname::text FROM pg_namespace", row => row.Text(0)).ConfigureAwait(false);
+        var server = new BackupServer(connection.PostgreSqlVersion.Major, schemas, storeSchemas, parameters.ToHashSet(StringComparer.OrdinalIgnoreCase));
         return new PostgreSqlBackup(address, server, options.Programs ?? PostgreSqlPrograms.Installed());
     }
 

@@ -9,34 +9,18 @@ namespace Analytics.Actors.Storage.PostgreSql;
 /// </summary>
 internal static partial class RestoreScript
 {
-    // Every release has these tables. One of the names alone is too common.
-    private static readonly string[] StoreTables = ["store", "shard", "outbox"];
-
-    /// <summary>Reads until the script has dropped the tables of a store. It drops all its tables before it copies any rows.</summary>
-    /// <returns>The lines without the parameters that the server lacks, or null if the script has no store that a node would find.</returns>
-    public static byte[]? ReadBeginning(Stream script, BackupServer server)
+    /// <summary>Reads up to the first DROP statement, and returns the lines without the parameters that the server lacks.</summary>
+    public static byte[] ReadBeginning(Stream script, BackupServer server)
     {
         var kept = new StringBuilder();
-        HashSet<string> dropped = [];
-        while (ReadLine(script) is { Length: > 0 } line && !line.StartsWith("COPY ", StringComparison.Ordinal))
+        while (ReadLine(script) is { Length: > 0 } line)
         {
             var setting = Setting().Match(line);
             var isUnknownSetting = setting.Success && !server.Parameters.Contains(setting.Groups[1].Value);
             if (!isUnknownSetting) kept.Append(line);
-            if (DroppedTable(line) is { } table) dropped.Add(table);
-            if (server.StoreSchemas.Any(IsDropped)) return Encoding.Latin1.GetBytes(kept.ToString());
+            if (line.StartsWith("DROP ", StringComparison.Ordinal)) break;
         }
-
-        return null;
-
-        bool IsDropped(string schema) => StoreTables.All(table => dropped.Contains($"{schema}.{table}"));
-    }
-
-    // Returns SCHEMA.TABLE without quotes.
-    private static string? DroppedTable(string line)
-    {
-        var drop = Drop().Match(Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(line)));
-        return drop.Success ? drop.Groups[1].Value.Replace("\"", "", StringComparison.Ordinal) : null;
+        return Encoding.Latin1.GetBytes(kept.ToString());
     }
 
     // Latin-1 maps each byte to one character, so that the text is passed on unchanged.
@@ -54,7 +38,4 @@ internal static partial class RestoreScript
 
     [GeneratedRegex(@"^SET (\w+) = ")]
     private static partial Regex Setting();
-
-    [GeneratedRegex(@"^DROP TABLE IF EXISTS (.+);")]
-    private static partial Regex Drop();
 }

@@ -125,6 +125,54 @@ public sealed class BrokerGuardTests(TwoKafkas kafka) : IDisposable
         refused.Message.ShouldContain("Kafka cluster");
     }
 
+    [RealKafkaFact]
+    public async Task A_mirror_with_the_same_cluster_id_is_other_brokers_and_one_re_created_topic_is_not()
+    {
+        var twins = new TwoKafkas { HaveSameId = true };
+        try
+        {
+            await twins.InitializeAsync();
+            await job.CreateTopicsAsync(twins.A, twins.B);
+            var node = job.Start("a", job.Configure(twins.Alias));
+            job.Send(twins.A, 1, 4);
+            job.Send(twins.B, 1, 4);
+            await job.ExpectAsync(1, 4, twins.A);
+            twins.MoveAliasTo(twins.B);
+            await node.ProblemAsync("all topics have other ids");
+            await node.EndAsync();
+
+            var waiting = job.Start("b", job.Configure(twins.B.Bootstrap));
+            (await waiting.ProblemAsync(Waits)).ShouldContain("the same id and other topic ids");
+            await waiting.EndAsync();
+            (await job.SwitchAsync(twins.B)).ShouldContain("The store now belongs");
+            node = job.Start("b", job.Configure(twins.B.Bootstrap));
+            job.Send(twins.B, 5, 6);
+            await job.ExpectAsync(1, 6, twins.A, twins.B);
+            await node.EndAsync();
+
+            using var admin = new KafkaAdmin(twins.B.Bootstrap);
+            await admin.DeleteAsync(job.Topic);
+            await job.CreateTopicsAsync(twins.B);
+            job.Send(twins.B, 1, 1);
+            await job.Start("b", job.Configure(twins.B.Bootstrap)).ReadyAsync();
+        }
+        finally
+        {
+            await twins.DisposeAsync();
+        }
+    }
+
+    [RealKafkaFact]
+    public async Task A_mirror_whose_first_offsets_have_no_records_is_not_adopted()
+    {
+        await (await StartWithRoundsAsync(kafka, 2)).EndAsync();
+        // Like compaction, aborted transactions leave offsets without records.
+        job.Send(kafka.B, 900, 940, isTransactional: true, isAborted: true);
+        job.Send(kafka.B, 1, 2);
+
+        await job.Start("b", job.Configure(kafka.B.Bootstrap)).ProblemAsync(Waits);
+    }
+
     [OldKafkaFact]
     public async Task Brokers_without_topic_ids_are_guarded_and_can_be_switched()
     {

@@ -125,7 +125,7 @@ internal sealed class CountingJob : IDisposable
 
     /// <summary>Sends the same records to any brokers, as a mirror would.</summary>
     /// <param name="isTransactional">True to send each round in a transaction, whose markers take offsets.</param>
-    public void Send(KafkaServer server, int first, int last, bool isTransactional = false)
+    public void Send(KafkaServer server, int first, int last, bool isTransactional = false, bool isAborted = false)
     {
         var configuration = new ProducerConfig { BootstrapServers = server.Bootstrap, EnableIdempotence = true, TransactionalId = isTransactional ? Group : null };
         using var producer = new ProducerBuilder<string, string>(configuration).SetLogHandler((_, _) => { }).Build();
@@ -134,8 +134,9 @@ internal sealed class CountingJob : IDisposable
         {
             if (isTransactional) producer.BeginTransaction();
             for (var gateway = 0; gateway < Gateways; gateway++) producer.Produce(PartitionOf(gateway), Record(gateway, round));
-            if (isTransactional) producer.CommitTransaction(Waiting.Timeout);
-            else producer.Flush(Waiting.Timeout).ShouldBe(0);
+            producer.Flush(Waiting.Timeout).ShouldBe(0);
+            if (isAborted) producer.AbortTransaction(Waiting.Timeout);
+            else if (isTransactional) producer.CommitTransaction(Waiting.Timeout);
         }
     }
 

@@ -16,6 +16,8 @@ public sealed class TwoKafkas : IAsyncLifetime
 
     internal TwoKafkas(RealKafka distribution) => this.distribution = distribution;
 
+    internal bool HaveSameId { get; init; }
+
     internal KafkaServer A => first!;
     internal KafkaServer B => second!;
 
@@ -27,7 +29,7 @@ public sealed class TwoKafkas : IAsyncLifetime
         if (distribution.SkipReason() is not null) return;
         name = new Forwarder(null, null, IPEndPoint.Parse(Alias), null, new IPEndPoint(IPAddress.Loopback, 0));
         first = await KafkaServer.StartAsync(distribution, alias: Alias);
-        second = await KafkaServer.StartAsync(distribution, alias: Alias);
+        second = await KafkaServer.StartAsync(distribution, alias: Alias, clusterId: HaveSameId ? first.ClusterId : null);
         MoveAliasTo(first);
     }
 

@@ -44,6 +44,9 @@ internal sealed class KafkaServer : IAsyncDisposable
     /// <summary>The port of the first broker's listener that advertises the alias.</summary>
     public int AliasPort => firstPort + (2 * brokers.Length) + 1;
 
+    // The prefix keeps the id from starting with a hyphen, which the tool would read as an option.
+    public string ClusterId { get; private set; } = Base64Url.EncodeToString([0, .. Guid.NewGuid().ToByteArray()[1..]]);
+
     private IEnumerable<int> Ids => Enumerable.Range(1, brokers.Length);
 
     // A cluster with ZooKeeper has no controller listeners, so ZooKeeper uses the first controller port.
@@ -54,11 +57,13 @@ internal sealed class KafkaServer : IAsyncDisposable
     /// <param name="hasUsers">Whether to add <see cref="UsersBootstrap"/> and an authorizer.</param>
     /// <param name="alias">An address that the listener at <see cref="AliasPort"/> advertises, like a DNS name that can move to other brokers.</param>
     public static async Task<KafkaServer> StartAsync(
-        RealKafka? distribution = null, int brokers = 1, IReadOnlyList<string>? settings = null, bool hasUsers = false, string? alias = null)
+        RealKafka? distribution = null, int brokers = 1, IReadOnlyList<string>? settings = null, bool hasUsers = false, string? alias = null,
+        string? clusterId = null)
     {
         for (var choice = 1; ; choice++)
         {
             var kafka = new KafkaServer(distribution ?? RealKafka.Current, brokers, settings ?? [], hasUsers, alias);
+            kafka.ClusterId = clusterId ?? kafka.ClusterId;
             try
             {
                 await kafka.StartClusterAsync();
@@ -122,11 +127,9 @@ internal sealed class KafkaServer : IAsyncDisposable
 
     private Task FormatStorageAsync()
     {
-        // The prefix keeps the id from starting with a hyphen, which the tool would read as an option.
-        var clusterId = Base64Url.EncodeToString([0, .. Guid.NewGuid().ToByteArray()[1..]]);
         return Task.WhenAll(Ids.Select(async id =>
         {
-            await using var tool = Java("kafka.tools.StorageTool", "format", "--cluster-id", clusterId, "--config", ConfigurationOf(id));
+            await using var tool = Java("kafka.tools.StorageTool", "format", "--cluster-id", ClusterId, "--config", ConfigurationOf(id));
             if (await tool.ExitAsync().EventuallyAsync(() => $"the storage of broker {id} is formatted", StartLimit) != 0) throw await FailureAsync(tool);
         }));
     }

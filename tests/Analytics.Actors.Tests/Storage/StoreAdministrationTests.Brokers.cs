@@ -29,6 +29,18 @@ public abstract partial class StoreAdministrationTests
     }
 
     [Fact]
+    public async Task Only_one_of_two_nodes_adopts_brokers_that_have_the_stored_id()
+    {
+        var store = (CheckpointStore)(await OpenAsync()).Store;
+        await store.AdoptClusterAsync(new BrokerAdoption(null, "a", RestartsSources: false), default);
+        await store.ProposeClusterAsync("n1", "s1", "a", default);
+        await store.ProposeClusterAsync("n2", "s2", "a", default);
+
+        (await store.AdoptClusterAsync(new BrokerAdoption("a", "a", RestartsSources: true) { Proposer = "n1" }, default)).ShouldBeTrue();
+        (await store.AdoptClusterAsync(new BrokerAdoption("a", "a", RestartsSources: true) { Proposer = "n2" }, default)).ShouldBeFalse();
+    }
+
+    [Fact]
     public async Task A_starting_node_learns_which_sessions_have_found_its_brokers()
     {
         var store = (CheckpointStore)(await OpenAsync()).Store;

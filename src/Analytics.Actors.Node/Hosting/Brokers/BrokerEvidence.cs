@@ -17,8 +17,8 @@ namespace Analytics.Actors.Node.Hosting.Brokers;
 internal sealed class BrokerEvidence(
     PositionLookup lookup, IReadOnlyList<PartitionRow> rows, IReadOnlyList<PartitionPosition> positions, IReadOnlyDictionary<string, int> counts)
 {
-    // The oldest records are at the start of a log, but timestamps need not be ordered.
-    private const int FirstOffsets = 100;
+    // The oldest records are at the start of a log, but timestamps need not be ordered. Compaction and aborted transactions leave offsets without records.
+    private const int FirstRecords = 100;
 
     private readonly List<string> topics = [.. rows.Select(row => row.Partition.Topic).Distinct()];
 
@@ -31,7 +31,7 @@ internal sealed class BrokerEvidence(
     /// <inheritdoc cref="BrokerAdmission.HasSameTopic"/>
     public async Task<bool?> HasSameTopicAsync()
     {
-        var identified = rows.Where(row => row.TopicId.Length > 0).ToList();
+        var identified = rows.Where(row => row.HasTopicId).ToList();
         if (identified.Count == 0) return null;
         var existing = topics.Where(counts.ContainsKey).ToList();
         if (existing.Count == 0) return false;
@@ -60,10 +60,16 @@ internal sealed class BrokerEvidence(
     {
         if (NewestMs is null) return false;
         // An ACL may hide a topic that is full of old records.
-        var unlisted = topics.Where(topic => !counts.ContainsKey(topic)).ToList();
-        if ((await lookup.MissingAsync(unlisted).ConfigureAwait(false)).Count < unlisted.Count) return true;
+        if (await FindHiddenTopicAsync().ConfigureAwait(false) is not null) return true;
 
         return await FindOldRecordAsync([.. topics.SelectMany(PartitionsOf)], kafka, group, cancellation).ConfigureAwait(false) is not null;
+    }
+
+    /// <summary>Returns one of the store's topics that an ACL hides from this user, or null.</summary>
+    public async Task<string?> FindHiddenTopicAsync()
+    {
+        var unlisted = topics.FindAll(topic => !counts.ContainsKey(topic));
+        return unlisted.Except(await lookup.MissingAsync(unlisted).ConfigureAwait(false)).FirstOrDefault();
     }
 
     public IEnumerable<TopicPartition> PartitionsOf(string topic) =>
@@ -77,8 +83,7 @@ internal sealed class BrokerEvidence(
         var newestMs = positions.GroupBy(position => position.Partition.Topic).ToDictionary(topic => topic.Key, NewestOf);
         var logs = await lookup.ReadAsync(partitions.ToDictionary(partition => partition, _ => (long?)null)).ConfigureAwait(false);
         RequireAll(partitions, logs);
-        List<OffsetRange> starts =
-            [.. logs.Select(log => new OffsetRange(log.Key, log.Value.Log.Low, Math.Min(log.Value.Log.High, log.Value.Log.Low + FirstOffsets)))];
+        List<OffsetRange> ranges = [.. logs.Select(log => new OffsetRange(log.Key, log.Value.Log.Low, log.Value.Log.High))];
         try
         {
             return await Task.Run(Find, cancellation).ConfigureAwait(false);
@@ -91,10 +96,18 @@ internal sealed class BrokerEvidence(
 
         TopicPartition? Find()
         {
-            using var reader = new RangeReader(kafka, group, starts, cancellation);
-            return reader.TakeAll().Select(fetched => fetched.Record)
-                .Where(record => RecordTimestamp.Read(record.TimestampMs) <= (newestMs.GetValueOrDefault(record.Partition.Topic) ?? newestOfAllMs))
-                .Select(record => (TopicPartition?)record.Partition).FirstOrDefault();
+            using var reader = new RangeReader(kafka, group, ranges, cancellation);
+            for (var range = 0; range < ranges.Count; range++)
+            {
+                var partition = ranges[range].Partition;
+                var appliedUntilMs = newestMs.GetValueOrDefault(partition.Topic) ?? newestOfAllMs;
+                for (var count = 0; count < FirstRecords && reader.Take(range) is { } fetched; count++)
+                {
+                    if (RecordTimestamp.Read(fetched.Record.TimestampMs) <= appliedUntilMs) return partition;
+                }
+                reader.Abandon(range);
+            }
+            return null;
         }
     }
 

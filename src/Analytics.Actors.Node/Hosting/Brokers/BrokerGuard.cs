@@ -26,11 +26,15 @@ internal sealed class BrokerGuard(NodeContext context, ClusterRegistrar registra
 
     // The cluster that this process has found unfit for adoption. A stray node must not take over the store when the others restart.
     private string? refusedId;
+    // Why the brokers at the node's address are a mirror with the store's cluster id.
+    private volatile string? mirrorRefusal;
 
     /// <summary>Why a node that was admitted cannot use its brokers any more, or null.</summary>
-    public string? Problem => lookup.ClusterRefusal is { } refusal
+    public string? Problem => (lookup.ClusterRefusal ?? mirrorRefusal) is { } refusal
         ? $"The node has stopped using Kafka at {Address}. {refusal} Restore the address, and restart the node. To move to these brokers, {Switch}."
         : null;
+
+    private string Group => ShardSettings.PositionsGroupOf(context.Options.Group);
 
     private string Address => context.Options.Kafka.BootstrapServers;
 
@@ -44,7 +48,7 @@ internal sealed class BrokerGuard(NodeContext context, ClusterRegistrar registra
             var counts = await lookup.PartitionCountsAsync().ConfigureAwait(false);
             var found = ExpectedCluster.IdOf(await lookup.ClusterIdAsync().ConfigureAwait(false) ?? "");
             var stored = await store.ReadClusterIdAsync(cancellation).ConfigureAwait(false);
-            if (stored == found)
+            if (stored == found && !await AreAllTopicsReplacedAsync(stored, counts, cancellation).ConfigureAwait(false))
             {
                 context.Cluster.Id = found;
                 return null;
@@ -56,7 +60,10 @@ internal sealed class BrokerGuard(NodeContext context, ClusterRegistrar registra
             var admission = await DecideAsync(stored, found, others.Count > 0, evidence, cancellation).ConfigureAwait(false);
             if (admission is Admission.SameLogs or Admission.NewLogs)
             {
-                var adoption = new BrokerAdoption(stored, found, RestartsSources: admission == Admission.NewLogs) { AppliedUntilMs = evidence.NewestMs };
+                var adoption = new BrokerAdoption(stored, found, RestartsSources: admission == Admission.NewLogs)
+                {
+                    AppliedUntilMs = evidence.NewestMs, Proposer = context.Options.NodeId,
+                };
                 var isAdopted = await store.AdoptClusterAsync(adoption, cancellation).ConfigureAwait(false);
                 if (isAdopted && adoption.RestartsSources) ReportMove(stored, found);
                 continue;
@@ -71,6 +78,31 @@ internal sealed class BrokerGuard(NodeContext context, ClusterRegistrar registra
     /// <summary>Reads the store's cluster again, because another node may have adopted other brokers while this one was starting or frozen.</summary>
     public async Task RefreshAsync(CancellationToken cancellation) =>
         context.Cluster.Id = await store.ReadClusterIdAsync(cancellation).ConfigureAwait(false) ?? context.Cluster.Id;
+
+    /// <summary>
+    /// Checks the brokers before a running node reads a topic with a new id from its first record. If every topic has a new id and one has old records,
+    /// the address has moved to a mirror with the same cluster id.
+    /// </summary>
+    /// <exception cref="BrokerUnavailableException">The brokers are such a mirror, or do not respond.</exception>
+    public async Task RequireNoMirrorAsync(CancellationToken cancellation)
+    {
+        var counts = await lookup.PartitionCountsAsync().ConfigureAwait(false);
+        var evidence = await ReadEvidenceAsync(context.Cluster.Id, counts, cancellation).ConfigureAwait(false);
+        var isMirror = await evidence.HasSameTopicAsync().ConfigureAwait(false) == false
+            && await evidence.HasOldRecordsAsync(context.Kafka, Group, cancellation).ConfigureAwait(false);
+        mirrorRefusal = isMirror ? "The brokers have the store's cluster id, but all topics have other ids, and one has old records." : null;
+        if (mirrorRefusal is { } refusal) throw new BrokerUnavailableException(refusal);
+    }
+
+    // One re-created topic is a gap in the same cluster. The topic of the replays is among the sources, so it keeps the cluster recognizable.
+    private async Task<bool> AreAllTopicsReplacedAsync(string stored, IReadOnlyDictionary<string, int> counts, CancellationToken cancellation)
+    {
+        if (stored == ExpectedCluster.Embedded) return false;
+        var evidence = await ReadEvidenceAsync(stored, counts, cancellation).ConfigureAwait(false);
+        if (await evidence.HasSameTopicAsync().ConfigureAwait(false) != false) return false;
+        if (await evidence.FindHiddenTopicAsync().ConfigureAwait(false) is not { } hidden) return true;
+        throw new BrokerUnavailableException($"Cannot tell whether these are the store's brokers, because this user may not describe topic {hidden}.");
+    }
 
     private async Task<BrokerEvidence> ReadEvidenceAsync(string? stored, IReadOnlyDictionary<string, int> counts, CancellationToken cancellation)
     {
@@ -95,6 +127,7 @@ internal sealed class BrokerGuard(NodeContext context, ClusterRegistrar registra
         var facts = new BrokerAdmission
         {
             HasClusterId = stored is not null,
+            HasSameClusterId = stored == found,
             HasSameTopic = hasSameTopic,
             HasOtherRecords = needsRecords && await evidence.HasOtherRecordsAsync().ConfigureAwait(false),
             AreOthersRunning = areOthersRunning,
@@ -102,8 +135,7 @@ internal sealed class BrokerGuard(NodeContext context, ClusterRegistrar registra
             IsReader = context.Options.Roles.Shard && !context.Dependencies.AlignsShards,
         };
         if (facts.HasSameLogs || areOthersRunning) return facts.Decide();
-        var group = ShardSettings.PositionsGroupOf(context.Options.Group);
-        return (facts with { HasOldRecords = await evidence.HasOldRecordsAsync(context.Kafka, group, cancellation).ConfigureAwait(false) }).Decide();
+        return (facts with { HasOldRecords = await evidence.HasOldRecordsAsync(context.Kafka, Group, cancellation).ConfigureAwait(false) }).Decide();
     }
 
     // A node that is still starting may be waiting for the store's brokers. It counts unless it has found the same brokers as this one.
@@ -122,20 +154,21 @@ internal sealed class BrokerGuard(NodeContext context, ClusterRegistrar registra
 
     private void ReportMove(string? stored, string found)
     {
-        var text = $"The store has moved from {NameOf(stored)} to Kafka cluster {found} at {Address}, which has no old records. "
+        var text = $"The store has moved from {NameOf(stored, found)} to Kafka cluster {found} at {Address}, which has no old records. "
             + "All source topics are read from their first records, and batch ids start again.";
         context.Observer.Warn(text);
         registrar.Report(new ClusterEvent("gap", context.Options.NodeId, null, null, "", text));
     }
 
-    private static string NameOf(string? stored) => stored is null ? "another cluster" : $"cluster {stored}";
+    private static string NameOf(string? stored, string found) =>
+        stored is null ? "another cluster" : stored == found ? "a cluster with the same id and other topic ids" : $"cluster {stored}";
 
     private string Explain(string? stored, string found, Admission admission, List<string> running)
     {
         var cause = running.Count > 0 ? $"Other nodes ({string.Join(", ", running)}) are running or starting with other brokers."
             : admission == Admission.NeedsReader ? "Only a node that runs shards can adopt these brokers."
             : "These brokers may have records that the store has already applied.";
-        return $"The brokers at {Address} belong to Kafka cluster {found}, but the store belongs to {NameOf(stored)}. {cause} "
+        return $"The brokers at {Address} belong to Kafka cluster {found}, but the store belongs to {NameOf(stored, found)}. {cause} "
             + "This node takes no shard and writes nothing. "
             + $"Correct kafka.bootstrapServers and restart the node. To move to these brokers, {Switch}.";
     }

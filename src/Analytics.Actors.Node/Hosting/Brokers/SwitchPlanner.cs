@@ -70,10 +70,12 @@ internal sealed class SwitchPlanner(StoredSources stored, KafkaClientOptions kaf
     private bool BelongsTo(string clusterId, IReadOnlyDictionary<string, string> topicIds)
     {
         var rows = stored.Sources.Select(source => source.Row).ToList();
-        var hasSameTopic = rows.Exists(row => row.TopicId.Length > 0 && row.TopicId == topicIds.GetValueOrDefault(row.Partition.Topic));
+        var identified = rows.FindAll(row => row.HasTopicId);
+        // Topic ids are random, but an operator can give two clusters the same id.
+        if (identified.Count > 0) return identified.Exists(row => row.TopicId == topicIds.GetValueOrDefault(row.Partition.Topic));
         var hasSameId = clusterId == stored.ClusterId && clusterId != ExpectedCluster.Embedded;
         var isLeftBehind = rows.Count > 0 && rows.TrueForAll(row => row.TopicId == PartitionRow.LeftBehind);
-        return hasSameTopic || (hasSameId && !isLeftBehind);
+        return hasSameId && !isLeftBehind;
     }
 
     private SwitchPlan PlanToStay(string clusterId, IReadOnlyDictionary<string, string> topicIds, IReadOnlyDictionary<TopicPartition, PartitionLogInfo> logs)

@@ -353,6 +353,9 @@ internal sealed class SourceOpener : IAsyncDisposable
         await brokers.RefreshAsync(stopping.Token).ConfigureAwait(false);
         var ids = await lookup.TopicIdsAsync([.. requests.Keys.Select(partition => partition.Topic).Distinct(StringComparer.Ordinal)]).ConfigureAwait(false);
         var partitions = requests.Keys.Where(partition => ids.ContainsKey(partition.Topic)).ToList();
+        var hasOtherTopicId = partitions.Exists(
+            partition => rows.GetValueOrDefault(partition) is { HasTopicId: true } row && row.TopicId != ids[partition.Topic]);
+        if (hasOtherTopicId || brokers.Problem is not null) await brokers.RequireNoMirrorAsync(stopping.Token).ConfigureAwait(false);
         // Include the uncommitted positions of this node's shards, because the log may have lost exactly the records read since the last checkpoint.
         var read = await shards.SelectManyAsync(shard => shard.Positions.Values).WaitAsync(stopping.Token).ConfigureAwait(false);
         var committed = stored.ToLookup(position => position.Position.Partition, position => position.Position);

@@ -72,7 +72,7 @@ public sealed class PostgreSqlBackupTests(PostgreSqlServer server) : IDisposable
     [Theory]
     [InlineData("CREATE SCHEMA AUTHORIZATION CURRENT_USER")]
     [InlineData("DROP TABLE store")]
-    public async Task A_backup_of_a_whole_database_is_restored_wherever_a_node_finds_its_store(string change)
+    public async Task A_backup_is_restored_wherever_a_node_finds_its_store(string change)
     {
         var database = await BackedUpDatabase.CreateAsync(NewDatabase(), PostgreSqlServer.Binaries);
         await database.ExecuteAsync(change);
@@ -80,6 +80,45 @@ public sealed class PostgreSqlBackupTests(PostgreSqlServer server) : IDisposable
         await database.RestoreAsync(database.Backup, PostgreSqlServer.Binaries);
 
         await database.ShouldBeRestoredAsync();
+    }
+
+    [Theory]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    [InlineData(false, false)]
+    public async Task A_role_that_is_no_superuser_restores_beside_the_objects_of_an_administrator(bool isWholeDatabase, bool isNewDatabase)
+    {
+        var role = $"role_{Guid.NewGuid():n}";
+        server.Execute($"CREATE ROLE {role} LOGIN");
+        var (original, other) = (NewDatabase(role), NewDatabase(role));
+        var administrator = new BackedUpDatabase(original, "");
+        await administrator.ExecuteAsync($"""
+            CREATE SCHEMA AUTHORIZATION {role};
+            CREATE EXTENSION pg_stat_statements SCHEMA {role};
+            CREATE FUNCTION {role}.monitor() RETURNS int LANGUAGE sql AS 'SELECT 1';
+            ALTER DEFAULT PRIVILEGES IN SCHEMA {role} GRANT SELECT ON TABLES TO pg_monitor;
+            CREATE PUBLICATION changes
+            """);
+        var database = await BackedUpDatabase.CreateAsync($"{original};Username={role}", PostgreSqlServer.Binaries);
+        var backup = isWholeDatabase ? await DumpAsync($"{original};Username={role}") : database.Backup;
+        var target = isNewDatabase ? new BackedUpDatabase($"{other};Username={role}", "充电站") : database;
+
+        await target.RestoreAsync(backup, PostgreSqlServer.Binaries);
+
+        await target.ShouldBeRestoredAsync();
+        (await administrator.ExecuteAsync($"SELECT {role}.monitor()")).ShouldBe(1);
+
+        // Release 0.10 dumped the whole database.
+        async Task<byte[]> DumpAsync(string address)
+        {
+            await database.RestoreAsync(database.Backup, PostgreSqlServer.Binaries);
+            using var dump = new ClientProcess($"{PostgreSqlServer.Binaries}/pg_dump", ["--format=custom"], PostgreSqlAddress.Parse(address));
+            using var bytes = new MemoryStream();
+            await dump.Output.CopyToAsync(bytes);
+            await database.ExecuteAsync("DELETE FROM note");
+            return bytes.ToArray();
+        }
     }
 
     [Fact]
@@ -106,10 +145,10 @@ public sealed class PostgreSqlBackupTests(PostgreSqlServer server) : IDisposable
         restore.Message.ShouldContain("postgresql-client-99");
     }
 
-    private string NewDatabase()
+    private string NewDatabase(string? owner = null)
     {
         var name = $"backup_{Guid.NewGuid():n}";
-        server.Execute($"CREATE DATABASE {name}");
+        server.Execute($"CREATE DATABASE {name} OWNER {owner ?? "DEFAULT"}");
         return $"{server.Administration};Database={name}";
     }
 
