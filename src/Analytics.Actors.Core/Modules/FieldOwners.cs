@@ -67,12 +67,11 @@ internal sealed class FieldOwners
         List<string>? overwritten = null;
         foreach (var (name, before, after) in repeats)
         {
-            if (overwritten?.Contains(name) == true) continue;
             if (!fragments[before].Fragment!.GetJson(name).Span.SequenceEqual(fragments[after].Fragment!.GetJson(name).Span))
                 (overwritten ??= []).Add(name);
         }
 
-        return overwritten ?? (IReadOnlyList<string>)[];
+        return overwritten is { Count: > 1 } ? [.. overwritten.Distinct()] : overwritten ?? (IReadOnlyList<string>)[];
     }
 }
 

@@ -18,11 +18,14 @@ internal enum RejectedForm
     /// <summary>One item of a source record.</summary>
     Item = 2,
 
-    /// <summary>One element of a list inside an item. The rest of the item was applied.</summary>
+    /// <summary>One element of a list inside an item, or a <see cref="RejectedItems"/> list of them. The rest of the item was applied.</summary>
     Element = 3,
 
     /// <summary>A record that a transform or the device protocol does not need. It is counted, and does not become a dead letter.</summary>
     Filtered = 4,
+
+    /// <summary>Several items of a source record, as a <see cref="RejectedItems"/> list.</summary>
+    Items = 5,
 }
 
 /// <summary>

@@ -34,7 +34,7 @@ internal static class DeadLetterReplay
                 + $"({deadLetter.Source} offset {deadLetter.Offset}).");
         if ((pipeline.FindWindow(deadLetter.Source.Topic) ?? pipeline.FindKafkaTopic(deadLetter.Source.Topic)) is not { } topic)
             return $"Topic {deadLetter.Source.Topic} is not declared in the pipeline. Declare the topic first.";
-        if (deadLetter.Form == RejectedForm.Item && topic is { Mode: UpdateMode.Replace, Shape: not ShapeKind.Grid, View: null })
+        if (deadLetter.Form is RejectedForm.Item or RejectedForm.Items && topic is { Mode: UpdateMode.Replace, Shape: not ShapeKind.Grid, View: null })
             return $"Each record of {topic.Name} replaces the station's window, so this single item would replace the whole window. "
                 + (pipeline.IsItemTopic(topic.Name) ? "The module must send the items again." : "Resend the record from the producer.");
         return null;

@@ -11,7 +11,7 @@ namespace Analytics.Actors.Core.Records;
 /// if a better form follows. Parsing stops at input that <see cref="JsonScanner"/> rejects, which needs lenient parsing first.
 /// </summary>
 /// <param name="key">The record key. It provides the station for items when neither the item nor its envelope names one.</param>
-internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record, SplitRecord into, ReadOnlyMemory<byte> key, int itemsMax)
+internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record, SplitRecord into, ReadOnlyMemory<byte> key)
 {
     private readonly ReadOnlySpan<byte> json = record.Span;
 
@@ -98,6 +98,7 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
             if (role.Station >= 0) ids[role.Station] = slice;
         }
 
+        RequireFewFields(walk);
         envelope.Repeat = walk.Duplicate;
         return IsEnd(walk.At);
     }
@@ -165,7 +166,7 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
         if (JsonScanner.At(json, at) == ']') return at + 1;
         for (var index = 0; ; index++)
         {
-            if (index == itemsMax) throw new TooManyItemsException(itemsMax);
+            if (index == RecordLimits.ItemsMax) throw new RecordLimitException(RecordLimits.TooManyItems);
             ids.Clear();
             var kind = JsonScanner.Kind(JsonScanner.At(json, at));
             var repeat = default(string);
@@ -177,7 +178,7 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
             var item = new JsonSlice(at, end - at, kind);
             var conflict = repeat is null ? null : RepeatedFields.FindConflict(item.Of(record), plan.ReadsField);
             var reason = kind != JsonTokenType.StartObject
-                ? new Rejection("item-not-object", $"The item is {JsonText.KindName(kind)}, but an object is expected.")
+                ? JsonFaults.ItemNotObject(kind)
                 : conflict ?? Add(index, ids, item, item, hasVariant, repeat is not null);
             if (reason is { } rejection)
             {
@@ -212,8 +213,14 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
             else hasVariant |= slot != FieldNameCache.NoSlot;
         }
 
+        RequireFewFields(walk);
         repeat = walk.Duplicate;
         return walk.At;
+    }
+
+    private static void RequireFewFields(in FieldScanner walk)
+    {
+        if (walk.UncachedCount > RecordLimits.FieldsMax) throw new RecordLimitException(RecordLimits.TooManyFields);
     }
 
     /// <summary>Adds an item to the event of its station.</summary>

@@ -20,16 +20,14 @@ internal static class RecordSplitter
 
     /// <summary>
     /// Splits the value of one record. The rejection codes are <c>empty</c>, <c>not-json</c>, <c>invalid-utf8</c>, <c>too-deep</c>,
-    /// <c>duplicate-key</c>, <c>wrong-envelope</c>, <c>item-not-object</c>, <c>no-id</c>, <c>invalid-id</c>, <c>wrapped</c>, <c>not-supported</c> and
-    /// <c>too-large</c>.
+    /// <c>duplicate-key</c>, <c>wrong-envelope</c>, <c>item-not-object</c>, <c>no-id</c>, <c>invalid-id</c>, <c>wrapped</c>, <c>not-supported</c>,
+    /// <c>too-large</c>, <c>too-many-items</c> and <c>too-many-fields</c>.
     /// </summary>
     /// <param name="into">Receives the result, which replaces its previous content.</param>
     /// <param name="bytesMax">The size limit of a decompressed value, in bytes.</param>
     /// <param name="key">The record key, used if the value names no station.</param>
-    /// <exception cref="TooManyItemsException">A list has more than <paramref name="itemsMax"/> items, including invalid ones.</exception>
     public static void Split(
-        TopicConfiguration topic, ReadOnlyMemory<byte> value, SplitRecord into, int bytesMax = BytesMax, ReadOnlyMemory<byte> key = default,
-        int itemsMax = int.MaxValue)
+        TopicConfiguration topic, ReadOnlyMemory<byte> value, SplitRecord into, int bytesMax = BytesMax, ReadOnlyMemory<byte> key = default)
     {
         var plan = EnvelopePlan.For(topic);
         var content = topic.Unwrap.Count == 0 ? new Unwrapping.Content(value) : Unwrapping.Unwrap(topic.Unwrap, value, bytesMax, into.Connect);
@@ -39,8 +37,16 @@ internal static class RecordSplitter
             return;
         }
 
-        // A byte order mark is ignored.
-        Split(plan, content.Value.Span.StartsWith("\uFEFF"u8) ? content.Value[3..] : content.Value, key, into, itemsMax);
+        try
+        {
+            // A byte order mark is ignored.
+            Split(plan, content.Value.Span.StartsWith("\uFEFF"u8) ? content.Value[3..] : content.Value, key, into);
+        }
+        catch (RecordLimitException exceeded)
+        {
+            RejectWhole(plan, value, exceeded.Reason, into);
+            return;
+        }
         if (content.Removes) into.ConvertToRemoval();
         else if (into.Rejected is [{ Form: RejectedForm.Record } whole] && into.Events.Count == 0)
             into.Rejected[0] = whole with { Bytes = value, Reason = Unwrapping.Explain(topic, value, bytesMax) ?? whole.Reason };
@@ -63,7 +69,7 @@ internal static class RecordSplitter
         into.Rejected.Add(new RejectedItem(0, reason, value, RejectedForm.Record));
     }
 
-    private static void Split(EnvelopePlan plan, ReadOnlyMemory<byte> json, ReadOnlyMemory<byte> key, SplitRecord into, int itemsMax)
+    private static void Split(EnvelopePlan plan, ReadOnlyMemory<byte> json, ReadOnlyMemory<byte> key, SplitRecord into)
     {
         if (json.IsEmpty)
         {
@@ -71,16 +77,15 @@ internal static class RecordSplitter
             return;
         }
 
-        var isRead = new RecordReader(plan, json, into, key, itemsMax).TrySplit();
+        var isRead = new RecordReader(plan, json, into, key).TrySplit();
         if (isRead && into.Rejected.TrueForAll(item => item.Reason.Code == "duplicate-key")) return;
-        if (SplitLeniently(plan, json, key, isRead, into, itemsMax) is { } rejection) RejectWhole(plan, json, rejection, into);
+        if (SplitLeniently(plan, json, key, isRead, into) is { } rejection) RejectWhole(plan, json, rejection, into);
         // If lenient parsing finds no station either, report the errors of the original bytes.
-        else if (isRead && into.Events.Count == 0) new RecordReader(plan, json, into, key, itemsMax).TrySplit();
+        else if (isRead && into.Events.Count == 0) new RecordReader(plan, json, into, key).TrySplit();
     }
 
     /// <returns>The reason if the whole record is unreadable; otherwise null.</returns>
-    private static Rejection? SplitLeniently(
-        EnvelopePlan plan, ReadOnlyMemory<byte> json, ReadOnlyMemory<byte> key, bool isRead, SplitRecord into, int itemsMax)
+    private static Rejection? SplitLeniently(EnvelopePlan plan, ReadOnlyMemory<byte> json, ReadOnlyMemory<byte> key, bool isRead, SplitRecord into)
     {
         if (!isRead)
         {
@@ -88,13 +93,13 @@ internal static class RecordSplitter
             json = LenientText.FromUtf16(json.Span) ?? json;
         }
 
-        var repaired = LenientReader.Read(json, plan.Schema, out var items, out var flaw, itemsMax);
+        var repaired = LenientReader.Read(json, plan.Schema, out var items, out var flaw, RecordLimits.ItemsMax);
         if (repaired is { } text && flaw is null)
         {
             var isList = JsonScanner.At(text.Span, JsonScanner.SkipSpace(text.Span, 0)) == '[' && !plan.AllowsList && !plan.IsGlobal
                 && plan.ObjectRank != EnvelopePlan.NoRank;
             if (isRead && text.Equals(json) && !isList) return null;
-            if (!new RecordReader(isList ? plan.AsList : plan, text, into, key, itemsMax).TrySplit())
+            if (!new RecordReader(isList ? plan.AsList : plan, text, into, key).TrySplit())
                 flaw = StringRepair.InvalidUtf8("A string", text.Span);
             for (var i = 0; i < into.Rejected.Count; i++) into.Rejected[i] = items?.WithOriginal(into.Rejected[i]) ?? into.Rejected[i];
         }

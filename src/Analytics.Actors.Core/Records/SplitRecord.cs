@@ -222,18 +222,4 @@ internal sealed class SplitRecord
     private static long TimeOf(FieldLocator order, ReadOnlySpan<byte> item) =>
         order.First(item) is { IsPresent: true } found && EventTime.TryRead(found.Of(item), LocalClock.Utc, out var timeMs)
             ? timeMs : long.MinValue;
-
-    private sealed class ByBytes : IEqualityComparer<ReadOnlyMemory<byte>>
-    {
-        public static readonly ByBytes Instance = new();
-
-        public bool Equals(ReadOnlyMemory<byte> left, ReadOnlyMemory<byte> right) => left.Span.SequenceEqual(right.Span);
-
-        public int GetHashCode(ReadOnlyMemory<byte> bytes)
-        {
-            var hash = new HashCode();
-            hash.AddBytes(bytes.Span);
-            return hash.ToHashCode();
-        }
-    }
 }

@@ -89,7 +89,7 @@ internal sealed class WindowContext(
     public RecordCursor Cursor { get; init; } = new();
 
     /// <summary>Merges the partial updates of a topic in mode <c>merge</c>.</summary>
-    public ItemMerger Merger => field ??= new ItemMerger(Plan);
+    public UpdateGroup Updates => field ??= new UpdateGroup(this);
 
     /// <summary>Detects records that erase data which mode <c>merge</c> would keep.</summary>
     public OverwriteWarning Overwrites => overwrites ??= new OverwriteWarning(this);

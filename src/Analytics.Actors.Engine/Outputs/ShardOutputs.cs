@@ -46,7 +46,7 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     public bool IsWaiting => !outcomes.IsEmpty || IsUrgent;
 
     /// <summary>Like <see cref="IsWaiting"/>, but without the outcomes, whose time is <see cref="CommitDueMs"/>.</summary>
-    public bool IsUrgent => manifests.Count > 0 || forwarded.Count > 0 || Outbox.IsWaiting;
+    public bool IsUrgent => manifests.Count > 0 || forwarded.Count > 0 || Outbox.IsWaiting || !Rejections.IsEmpty;
 
     /// <summary>The earliest time that was passed to <see cref="CommitBy"/> since the last checkpoint.</summary>
     public long? CommitDueMs { get; private set; }
@@ -56,6 +56,8 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
 
     /// <summary>The shard's settings, with the latest known size limits of the topics.</summary>
     public ShardSettings Settings { get => settings; set => settings = value; }
+
+    private RejectionLists Rejections => field ??= new RejectionLists(settings.SingleRejectionsMax, Write);
 
     public ShardId Shard => shard;
     public Epoch Epoch => epoch;
@@ -190,7 +192,13 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     }
 
     /// <summary>Writes a dead letter to the dead letter topic and to the store.</summary>
-    public void Reject(DeadLetter deadLetter) => Publish(DeadLetters.Add(settings.Pipeline.Protocol.Redact(deadLetter, settings.Pipeline)));
+    public void Reject(DeadLetter deadLetter)
+    {
+        var redacted = settings.Pipeline.Protocol.Redact(deadLetter, settings.Pipeline);
+        // A node of the previous release could not replay a list.
+        if (settings.Pipeline.PrecedesUpgrade) Write(redacted);
+        else Rejections.Add(redacted);
+    }
 
     /// <summary>Writes a dead letter that has its id to the dead letter topic.</summary>
     public void Publish(DeadLetter deadLetter)
@@ -206,6 +214,11 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     /// </summary>
     public void Replay(DeadLetter deadLetter, long nowMs)
     {
+        if (deadLetter.Form == RejectedForm.Items)
+        {
+            foreach (var item in RejectedItems.Of(deadLetter)) Replay(item, nowMs);
+            return;
+        }
         var record = new ReplayedRecord
         {
             From = new ReplayedFrom
@@ -259,6 +272,7 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     /// <summary>Packs the queued messages for other shards into envelopes and adds them to the outbox. Called when a checkpoint is taken.</summary>
     public void Pack(long nowMs)
     {
+        Rejections.Flush();
         Pack(forwarded, nowMs, records => new EventsEnvelope { Records = { records } });
         // Manifests go first, because an outcome that finds its batch need not be buffered.
         Pack(manifests, nowMs, announced => new BatchEnvelope { Manifests = { announced } });
@@ -266,6 +280,8 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
         ForwardedBytes = 0;
         CommitDueMs = null;
     }
+
+    private void Write(DeadLetter deadLetter) => Publish(DeadLetters.Add(deadLetter));
 
     // The store holds all bytes of a handler's dead letter. Its record holds them only if the topic accepts a record of that size.
     private byte[] RecordOf(DeadLetter deadLetter, string key)

@@ -15,7 +15,6 @@ namespace Analytics.Actors.Engine.Routing;
 /// </summary>
 internal sealed class RecordTransforms(IReadOnlyList<TopicConfiguration> readers, int recordBytesMax, MemoryBudget memory)
 {
-    public const int ItemsMax = 250_000;
 
     // The tables that group the items of a result by station.
     private const int ItemBytes = 200;
@@ -125,7 +124,7 @@ internal sealed class RecordTransforms(IReadOnlyList<TopicConfiguration> readers
     // Lenient parsing also finds items inside strings, so only the split knows their number. Each further item needs a comma, a brace or an
     // escape.
     private static int ItemCountBound(ReadOnlySpan<byte> json) =>
-        Math.Min(ItemsMax, 1 + json.Count((byte)',') + json.Count((byte)'{') + json.Count((byte)'\\'));
+        Math.Min(RecordLimits.ItemsMax, 1 + json.Count((byte)',') + json.Count((byte)'{') + json.Count((byte)'\\'));
 
     private void Keep(long bytes)
     {

@@ -99,6 +99,9 @@ internal sealed record ShardSettings
     /// <summary>The bytes of failed calls that the store retains per module. Each shard has an equal share, and keeps its newest calls.</summary>
     public long FailedCallBytesMax { get; init; } = 256L * 1024 * 1024;
 
+    /// <summary>How many rejected items of one record get a dead letter of their own in a shard. Further items share dead letters.</summary>
+    public int SingleRejectionsMax { get; init; } = 100;
+
     /// <summary>
     /// The maximum number of stations that a shard retains for late outcomes, across all closed batches. Above this limit, the oldest
     /// batches are dropped regardless of their module's retention. The newest batch is always retained.

@@ -20,9 +20,6 @@ namespace Analytics.Actors.Engine.Routing;
 internal sealed class SourceSplitter(SourceConfiguration source, int recordBytesMax, ITransformMemory? sharedMemory = null, bool keepsRows = true)
     : IRowSplitter
 {
-    // Each rejected item of a result becomes a dead letter, which takes far more memory than the item.
-    private const int RejectedItemsMax = 10_000;
-
     private static readonly Rejection NotAFrame = new("not-json", "The frame begins with a control character.");
     private static readonly FieldLocator StationOfEntry = new([LookupReader.StationField]);
 
@@ -187,11 +184,6 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
         {
             RejectTransform(reader, failure.Message);
         }
-        catch (TooManyItemsException)
-        {
-            RejectTransform(
-                reader, $"the result has more than {RecordTransforms.ItemsMax} items. Send the data in several smaller records");
-        }
     }
 
     private void RejectTransform(TopicConfiguration reader, string cause) => RejectRecord(
@@ -200,8 +192,7 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
 
     private void SplitValue(TopicConfiguration reader, in LogRecord record, Unwrapping.Content content)
     {
-        var itemsMax = reader.Transform is null ? int.MaxValue : RecordTransforms.ItemsMax;
-        RecordSplitter.Split(reader, content.Value, own, recordBytesMax, record.Key ?? default, itemsMax);
+        RecordSplitter.Split(reader, content.Value, own, recordBytesMax, record.Key ?? default);
         // If the expression yields no id, a replay must evaluate the corrected expression, so the dead letter holds the record.
         if (own is { Events: [], Rejected: [var first, ..] } && (reader.Transform is not null || first.Form == RejectedForm.Record))
         {
@@ -211,15 +202,6 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
             var detail = first.Reason.Detail.EndsWith(advice, StringComparison.Ordinal) ? first.Reason.Detail + result : first.Reason.Detail + result + advice;
             var wrapped = reader.Transform is null ? Unwrapping.Explain(source.Readers[current.Reader], record.Value, recordBytesMax) : null;
             RejectRecord(reader, wrapped ?? first.Reason with { Detail = detail });
-            return;
-        }
-
-        if (reader.Transform is not null && own.Rejected is [var example, ..] and { Count: > RejectedItemsMax })
-        {
-            RejectRecord(reader, example.Reason with
-            {
-                Detail = $"{example.Reason.Detail} The transform of {NameOf(reader)} returned more than {RejectedItemsMax} invalid items.",
-            });
             return;
         }
 

@@ -34,7 +34,8 @@ internal sealed class FastItemReader
         found = new JsonSlice[locator.SlotCount];
         var all = envelope.Roles.Select(role => role.Name).Concat((flat ?? []).Select(field => field.Name))
             .DistinctBy(Convert.ToHexString).ToList();
-        uses = [.. all.Select(name => UseOf(name, envelope, flat ?? []))];
+        var slots = (flat ?? []).ToLookup(field => Convert.ToHexString(field.Name), field => field.Slot);
+        uses = [.. all.Select(name => UseOf(name, slots[Convert.ToHexString(name)].LastOrDefault(-1), envelope))];
         names = new FieldNameCache([.. all.Select((name, index) => (name, index))]);
     }
 
@@ -139,11 +140,8 @@ internal sealed class FastItemReader
         return true;
     }
 
-    private static FieldUse UseOf(byte[] name, EnvelopePlan envelope, IReadOnlyList<(byte[] Name, int Slot)> fields)
+    private static FieldUse UseOf(byte[] name, int slot, EnvelopePlan envelope)
     {
-        var slot = -1;
-        foreach (var field in fields)
-            if (field.Name.AsSpan().SequenceEqual(name)) slot = field.Slot;
         foreach (var role in envelope.Roles)
         {
             if (!role.Name.AsSpan().SequenceEqual(name)) continue;

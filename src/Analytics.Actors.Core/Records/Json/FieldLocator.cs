@@ -24,7 +24,7 @@ internal readonly record struct JsonSlice(int Start, int Length, JsonTokenType K
 
 /// <summary>
 /// Finds the fields at a fixed set of dotted paths in one pass over a JSON object, without decoding or copying anything else. If a name appears
-/// twice, the last value wins. A field that appears only in another spelling is accepted too (see <see cref="LenientName"/>).
+/// twice, the last value wins. A field that appears only in another spelling is accepted too (see <see cref="DeclaredNames"/>).
 /// </summary>
 internal sealed class FieldLocator
 {
@@ -90,9 +90,9 @@ internal sealed class FieldLocator
 
         repeat = walk.Duplicate;
         if (variants is null) return walk.At;
-        foreach (var (child, start) in variants)
-            if (!found[child.Slot].IsPresent && variants.Count(other => other.Child == child) == 1)
-                OnField(json, start, child, found, levels);
+        // Two inexact matches are ambiguous.
+        foreach (var matches in variants.GroupBy(variant => variant.Child, variant => variant.Start))
+            if (!found[matches.Key.Slot].IsPresent && matches.Count() == 1) OnField(json, matches.First(), matches.Key, found, levels);
         return walk.At;
     }
 
@@ -108,6 +108,8 @@ internal sealed class FieldLocator
 
     private sealed class Node(byte[] name, int slot)
     {
+        private readonly DeclaredNames childNames = new();
+
         public byte[] Name => name;
         public int Slot => slot;
         public List<Node> Children { get; } = [];
@@ -124,9 +126,9 @@ internal sealed class FieldLocator
 
         public Node ChildOrNew(byte[] childName, FieldLocator locator)
         {
-            if (Children.Find(child => child.Name.AsSpan().SequenceEqual(childName)) is { } known) return known;
-            Children.Add(new Node(childName, locator.SlotCount++));
-            return Children[^1];
+            var number = childNames.Add(childName);
+            if (number == Children.Count) Children.Add(new Node(childName, locator.SlotCount++));
+            return Children[number];
         }
     }
 }

@@ -8,6 +8,12 @@ namespace Analytics.Actors.Core.Records.Json;
 /// </summary>
 internal static class JsonFaults
 {
+    // A record can have very many such items, which therefore share their texts.
+    private static readonly Dictionary<JsonTokenType, Rejection> NotObjects = Enum.GetValues<JsonTokenType>()
+        .ToDictionary(kind => kind, kind => new Rejection("item-not-object", $"The item is {JsonText.KindName(kind)}, but an object is expected."));
+
+    public static Rejection ItemNotObject(JsonTokenType kind) => NotObjects[kind];
+
     private const int ContextBytes = 24, FieldsShownMax = 8;
 
     /// <summary>Returns why the record is not valid JSON, or null if it is valid.</summary>

@@ -13,8 +13,7 @@ namespace Analytics.Actors.Core.Records.Json;
 /// usually have the same fields in the same order, so a lookup takes one comparison and a duplicate check takes one bit. The cache never
 /// affects the result.
 /// </summary>
-/// <param name="wanted">The slot of each field that is read.</param>
-internal sealed class FieldNameCache((byte[] Name, int Slot)[] wanted)
+internal sealed class FieldNameCache
 {
     /// <summary>The slot value of a field that is not read.</summary>
     public const int NoSlot = -1;
@@ -28,7 +27,16 @@ internal sealed class FieldNameCache((byte[] Name, int Slot)[] wanted)
     // Objects that use data as field names have an unbounded number of names. A full table is therefore reset, rarely enough to stay cheap.
     private const int MissesBeforeReset = 10_000;
 
+    private readonly DeclaredNames declared = new();
+    private readonly List<int> slots = [];
     private int misses;
+
+    /// <param name="wanted">The slot of each field that is read.</param>
+    public FieldNameCache((byte[] Name, int Slot)[] wanted)
+    {
+        foreach (var (name, slot) in wanted)
+            if (declared.Add(name) == slots.Count) slots.Add(slot);
+    }
 
     /// <summary>
     /// The current table. Threads may share it, because a published table is immutable, and either of two concurrent updates is valid.
@@ -51,18 +59,12 @@ internal sealed class FieldNameCache((byte[] Name, int Slot)[] wanted)
     }
 
     /// <param name="name">The unescaped name without quotes.</param>
-    public int SlotOf(ReadOnlySpan<byte> name)
+    public int SlotOf(ReadOnlySpan<byte> name) => declared.Find(name, out var number) switch
     {
-        var slot = NoSlot;
-        foreach (var (declared, at) in wanted)
-        {
-            var match = LenientName.Compare(name, declared);
-            if (match == NameMatch.Exact) return at;
-            if (match == NameMatch.Variant && slot == NoSlot) slot = VariantBase - at;
-        }
-
-        return slot;
-    }
+        NameMatch.Exact => slots[number],
+        NameMatch.Variant => VariantBase - slots[number],
+        _ => NoSlot,
+    };
 }
 
 /// <summary>An immutable table of field names, numbered in the order in which they were added.</summary>
@@ -219,6 +221,9 @@ internal ref struct FieldScanner
     /// object.
     /// </summary>
     public int At { get; set; }
+
+    /// <summary>The number of names so far, or 0 while all of them are cached.</summary>
+    public readonly int UncachedCount => uncachedNames?.Count ?? 0;
 
     /// <summary>The name of the first duplicate field, or null if there is none.</summary>
     public string? Duplicate { get; private set; }

@@ -123,7 +123,7 @@ internal ref partial struct LenientReader
     /// <summary>Records an item. An unusable item is replaced by a placeholder, so that the other items can still be separated.</summary>
     private void Add(LenientItems items, int start, int end, int editCount, Rejection? rejection)
     {
-        if (items.Count == itemsMax) throw new TooManyItemsException(itemsMax);
+        if (items.Count == itemsMax) throw new RecordLimitException(RecordLimits.TooManyItems);
         items.Add(start, end, rejection);
         if (rejection is null) return;
         UndoEdits(editCount);

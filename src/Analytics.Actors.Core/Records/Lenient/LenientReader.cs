@@ -70,7 +70,7 @@ internal ref partial struct LenientReader
 
     /// <param name="items">The items of the record, if it has a list of items.</param>
     /// <param name="flaw">The reason why the whole record is unusable although it is JSON.</param>
-    /// <exception cref="TooManyItemsException">A list has more than <paramref name="itemsMax"/> items.</exception>
+    /// <exception cref="RecordLimitException">A list has more than <paramref name="itemsMax"/> items.</exception>
     public static ReadOnlyMemory<byte>? Read(
         ReadOnlyMemory<byte> text, ValueSchema schema, out LenientItems? items, out Rejection? flaw, int itemsMax = int.MaxValue)
     {
@@ -338,14 +338,14 @@ internal ref partial struct LenientReader
 
     private int Object(int at, ValueSchema schema, int levels)
     {
-        var chosen = schema.Fields.Count == 0 ? [] : MatchFields(at, schema);
+        var matches = schema.Fields.Count == 0 ? [] : MatchFields(at, schema);
         at = JsonScanner.SkipSpace(json, at + 1);
         if (JsonScanner.At(json, at) == '}') return at + 1;
         for (var number = 0; ; number++)
         {
             var end = IsQuote(at) ? TextEnd(at) : Failed;
             if (end < 0) return Fail(at, "a field name in double quotes");
-            var field = Array.IndexOf(chosen, number);
+            var field = number < matches.Length ? matches[number] : -1;
             var name = field >= 0 && !json[(at + 1)..(end - 1)].SequenceEqual(schema.Fields[field].Name)
                 ? [(byte)'"', .. System.Text.Json.JsonEncodedText.Encode(schema.Fields[field].Name).EncodedUtf8Bytes, (byte)'"']
                 : RepairString(at, end);
@@ -369,7 +369,7 @@ internal ref partial struct LenientReader
         }
     }
 
-    /// <summary>Returns the index of the matching field for each schema field, or -1 if no field or several fields match.</summary>
+    /// <summary>Returns the schema field that each field of the object matches, or -1. A schema field with several inexact matches has none.</summary>
     private int[] MatchFields(int at, ValueSchema schema)
     {
         var chosen = new int[schema.Fields.Count];
@@ -381,33 +381,26 @@ internal ref partial struct LenientReader
             var end = TextEnd(at);
             if (end < 0) break;
             var name = JsonText.Unescape(StringRepair.Repair(json[at..end]) ?? json[at..end]);
-            var same = -1;
-            var first = -1;
-            for (var field = 0; field < chosen.Length && same < 0; field++)
+            var match = schema.Names.Find(name, out var field);
+            if (match == NameMatch.Exact)
             {
-                var match = LenientName.Compare(name, schema.Fields[field].Name);
-                if (match == NameMatch.Exact) same = field;
-                else if (match == NameMatch.Variant && first < 0) first = field;
+                chosen[field] = number;
+                variantCounts[field] = int.MinValue;
             }
-
-            if (same >= 0)
+            else if (match == NameMatch.Variant && variantCounts[field]++ == 0)
             {
-                chosen[same] = number;
-                variantCounts[same] = int.MinValue;
+                chosen[field] = number;
             }
-            else if (first >= 0 && variantCounts[first]++ == 0)
-            {
-                chosen[first] = number;
-            }
-
             end = Skip(JsonScanner.SkipSpace(json, end), isStrict: false);
             if (JsonScanner.At(json, end) != ',') break;
             at = JsonScanner.SkipSpace(json, end + 1);
         }
 
+        var fields = new int[chosen.Max() + 1];
+        Array.Fill(fields, -1);
         for (var field = 0; field < chosen.Length; field++)
-            if (variantCounts[field] > 1) chosen[field] = -1;
-        return chosen;
+            if (chosen[field] >= 0 && variantCounts[field] <= 1) fields[chosen[field]] = field;
+        return fields;
     }
 
     // Python prints strings in single quotes.

@@ -28,6 +28,9 @@ internal sealed class ValueSchema(FieldType kind = FieldType.Any)
     /// <summary>The fields of an object that the pipeline reads.</summary>
     public IReadOnlyList<(byte[] Name, ValueSchema Value)> Fields => fields;
 
+    /// <summary>The names of <see cref="Fields"/>.</summary>
+    public DeclaredNames Names { get; } = new();
+
     /// <summary>Declares the type at the end of a dotted path. The intermediate nodes become objects.</summary>
     public ValueSchema Add(string? path, FieldType kind, FieldType element = FieldType.Any)
     {
@@ -47,9 +50,8 @@ internal sealed class ValueSchema(FieldType kind = FieldType.Any)
 
     public ValueSchema GetOrAddField(byte[] name, ValueSchema? added)
     {
-        foreach (var field in fields)
-            if (field.Name.AsSpan().SequenceEqual(name)) return field.Value;
-        fields.Add((name, added ?? new ValueSchema()));
-        return fields[^1].Value;
+        var number = Names.Add(name);
+        if (number == fields.Count) fields.Add((name, added ?? new ValueSchema()));
+        return fields[number].Value;
     }
 }

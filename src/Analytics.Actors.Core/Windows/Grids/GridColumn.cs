@@ -107,6 +107,34 @@ internal sealed class GridColumn
         return new GridColumn(integers, decimals, null, width, null);
     }
 
+    /// <summary>Copies parts of columns into a new column, whose other values are missing.</summary>
+    public static GridColumn Joined(ColumnPart[] parts, int rows, int width)
+    {
+        var decimals = parts.Max(part => part.Column?.decimals ?? 0);
+        var scaled = Array.ConvertAll(parts, part => part.Column?.doubles is null ? Scaled(part.Column, decimals) : null);
+        if (Array.TrueForAll(scaled, source => source is not null))
+        {
+            var integers = GC.AllocateUninitializedArray<int>(rows * width);
+            integers.AsSpan().Fill(Missing);
+            for (var index = 0; index < parts.Length; index++) Copy(parts[index], scaled[index], integers, width);
+            return new GridColumn(integers, decimals, null, width, null);
+        }
+        var values = GC.AllocateUninitializedArray<double>(rows * width);
+        values.AsSpan().Fill(double.NaN);
+        Dictionary<int, byte[]> exact = [];
+        foreach (var part in parts)
+        {
+            if (part.Column is not { } column) continue;
+            Copy(part, column.Filled(FillStrategy.Missing).Values, values, width);
+            foreach (var (index, text) in column.Exact ?? [])
+            {
+                var (row, key) = Math.DivRem(index, column.Width);
+                if (row >= part.First && row < part.First + part.Count) exact[((part.To + row - part.First) * width) + (part.Places?[key] ?? key)] = text;
+            }
+        }
+        return Of(values, width, exact);
+    }
+
     /// <summary>Returns a number in its stored representation.</summary>
     public GridNumber Number(int index) =>
         doubles is not null ? new GridNumber(doubles[index]) : integers![index] == Missing ? new GridNumber(double.NaN)
@@ -269,6 +297,23 @@ internal sealed class GridColumn
             destination.Advance(at);
             json = destination.GetSpan(Capacity);
             at = 0;
+        }
+    }
+
+    private static void Copy<T>(ColumnPart part, ReadOnlySpan<T> source, Span<T> target, int width)
+    {
+        if (part.Column is not { Width: var sourceWidth }) return;
+        source = source.Slice(part.First * sourceWidth, part.Count * sourceWidth);
+        target = target[(part.To * width)..];
+        if (part.Places is not { } places)
+        {
+            source.CopyTo(target);
+            return;
+        }
+        for (var row = 0; row < part.Count; row++)
+        {
+            for (var key = 0; key < sourceWidth; key++)
+                if (places[key] >= 0) target[(row * width) + places[key]] = source[(row * sourceWidth) + key];
         }
     }
 

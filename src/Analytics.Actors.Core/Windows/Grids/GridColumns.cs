@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows.Validation;
 using Analytics.Actors.Core.Windows.Values;
@@ -71,6 +72,12 @@ internal sealed record GridColumns
     /// <summary>The time of the newest row.</summary>
     public long NewestRowMs => RowTimes?.Max() ?? EndLocalMs;
 
+    /// <summary>True if some period has values from several rows.</summary>
+    public bool HasRanksPerKey => Ranks?.Length > Count;
+
+    public long SizeBytes => ((RowTimes?.Length ?? 0) * sizeof(long)) + Keys.Sum(key => key.Length + 32L)
+        + Keyed.Concat(Single).Sum(column => column?.SizeBytes ?? 0);
+
     public long PeriodLocalMs(int row) => EndLocalMs - (Count - 1 - row) * PeriodMs;
 
     /// <summary>Returns the rank that decides between two values for the same cell. See <see cref="GridRank"/>.</summary>
@@ -83,12 +90,12 @@ internal sealed record GridColumns
     /// Places rows on a grid, or returns null if there are none. If a period has several rows, the newest wins and the others supply its
     /// missing values.
     /// </summary>
-    /// <param name="isWhole">True to include all periods of the window. False to include only those from the oldest to the newest
+    /// <param name="isWhole">True to include all <paramref name="periods"/>. False to include only those from the oldest to the newest
     /// row.</param>
-    public static GridColumns? Place(TopicConfiguration topic, GridRows rows, PeriodAxis axis, bool isWhole = true)
+    public static GridColumns? Place(TopicConfiguration topic, GridRows rows, PeriodAxis axis, int periods, bool isWhole = true)
     {
         if (rows.Rows.IsEmpty) return null;
-        var places = GridPlacement.Of(rows, topic, axis.PeriodMs, topic.Window, isWhole);
+        var places = GridPlacement.Of(rows, topic, axis.PeriodMs, periods, isWhole);
         var columnOfKey = ColumnsOfKeys(rows, places, out var keys);
         var keyed = new GridColumn[topic.Grid!.KeyedSeries.Count];
         for (var series = 0; series < keyed.Length; series++) keyed[series] = PlaceKeyed(rows, places, series, columnOfKey, keys.Length);
@@ -123,7 +130,6 @@ internal sealed record GridColumns
             ids[key] = rows.Keys.IdOf(Keys[key], ItemValidator.Kind(Keys[key]));
         rows.BeginExisting(ids);
         // A period with values from several records is copied as several rows.
-        var isSplit = Ranks is not null && Ranks.Length > Count;
         var present = new List<int>(ids.Length);
         for (var row = 0; row < Count; row++)
         {
@@ -131,7 +137,7 @@ internal sealed record GridColumns
             present.Clear();
             for (var key = 0; key < ids.Length; key++)
                 if (HasNumber(row, key)) present.Add(key);
-            if (!isSplit)
+            if (!HasRanksPerKey)
             {
                 AddRow(row, present, true, Ranks?[row], RowTimeMs(row));
                 continue;
@@ -181,7 +187,8 @@ internal sealed record GridColumns
         return times is null ? this : this with { RowTimes = times };
     }
 
-    private long RecordMsOf(int row)
+    /// <summary>Returns the timestamp of the newest record with a value in this period.</summary>
+    public long RecordMsOf(int row)
     {
         if (Ranks is null) return RecordMs;
         var slots = Ranks.Length / Count;
@@ -191,7 +198,9 @@ internal sealed record GridColumns
         return newest;
     }
 
-    private bool HasNumber(int row, int key)
+    public bool HasSingleNumber(int row) => Array.Exists(Single, column => column?.IsMissing(row) == false);
+
+    public bool HasNumber(int row, int key)
     {
         foreach (var column in Keyed)
             if (!column.IsMissing(row * column.Width + key)) return true;
@@ -244,10 +253,17 @@ internal sealed record GridColumns
     /// <summary>True if both grids have the same numbers from the same rows.</summary>
     public bool ValueEquals(GridColumns other)
     {
-        if (EndLocalMs != other.EndLocalMs || Count != other.Count || Keys.Length != other.Keys.Length || RecordMs != other.RecordMs
-            || !Ranks.AsSpan().SequenceEqual(other.Ranks) || !RowTimes.AsSpan().SequenceEqual(other.RowTimes)) return false;
-        for (var key = 0; key < Keys.Length; key++)
-            if (!Keys[key].AsSpan().SequenceEqual(other.Keys[key])) return false;
+        if (EndLocalMs != other.EndLocalMs || Count != other.Count || !AreSameKeys(Keys, other.Keys)) return false;
+        // The same ranks can be stored in different forms.
+        for (var row = 0; row < Count; row++)
+        {
+            if (RowTimeMs(row) != other.RowTimeMs(row)) return false;
+            for (var slot = 0; slot <= Keys.Length; slot++)
+            {
+                var hasNumber = slot < Keys.Length ? HasNumber(row, slot) : HasSingleNumber(row);
+                if (hasNumber && RankOf(row, slot) != other.RankOf(row, slot)) return false;
+            }
+        }
         foreach (var (column, same) in Keyed.Concat(Single).Zip(other.Keyed.Concat(other.Single)))
             if (column is null ? same is not null : same is null || !column.ValueEquals(same)) return false;
         return true;
@@ -262,6 +278,8 @@ internal sealed record GridColumns
             if (rowTimes[row] != endLocalMs - (rowTimes.Length - 1 - row) * periodMs) return rowTimes.ToArray();
         return null;
     }
+
+    public static bool AreSameKeys(byte[][] one, byte[][] other) => ReferenceEquals(one, other) || one.AsSpan().SequenceEqual(other, ByBytes.Instance);
 
     public static long PeriodOf(TopicConfiguration topic) => Math.Max(1, topic.PeriodMs ?? 3_600_000);
 

@@ -98,9 +98,15 @@ internal readonly struct GridPlacement
     /// <param name="afterMs">The offset of the row from the start of its period.</param>
     public static bool IsEarly(long afterMs, long period) => afterMs > period - period / EarlyDivisor;
 
+    /// <summary>Returns true if a row in the given period moves an early row before it to the next period.</summary>
+    public static bool IsAnchor(long timeMs, long placeMs, long earlyMs, long period) =>
+        timeMs - placeMs < period / EarlyDivisor && AreOnePeriodApart(timeMs, earlyMs, period);
+
     /// <summary>Returns true if any of a grid's row times is early.</summary>
     public static bool HaveEarly(long[] rowTimes, long period) =>
         Array.Exists(rowTimes, time => time != GridColumns.NoRow && IsEarly(time - LocalClock.Floor(time, period), period));
+
+    private static bool AreOnePeriodApart(long oneMs, long otherMs, long period) => Math.Abs(oneMs - otherMs) > period - (2 * (period / EarlyDivisor));
 
     private static long[] MoveEarly(GridRows rows, long[] starts, long period)
     {
@@ -121,7 +127,7 @@ internal readonly struct GridPlacement
                 var start = starts[order[i]];
                 if (onTime[i] || !IsEarly(times[i] - start, period)) continue;
                 var adjacent = i + neighbour;
-                var isNext = onTime[adjacent] && Math.Abs(times[i] - times[adjacent]) > period - 2 * toleranceMs;
+                var isNext = onTime[adjacent] && AreOnePeriodApart(times[i], times[adjacent], period);
                 // Rows with equal times move together.
                 if (times[i] == times[adjacent] ? starts[order[adjacent]] == start : !isNext || IsTaken(i, start + period)) continue;
                 starts[order[i]] = start + period;

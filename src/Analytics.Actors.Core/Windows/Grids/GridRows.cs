@@ -48,6 +48,17 @@ internal sealed class GridRows(WindowPlan plan)
     private int[] places = [];
 
     public ReadOnlySpan<Row> Rows => rows.AsSpan(0, rowCount);
+    /// <summary>The times of the oldest and the newest row.</summary>
+    public (long FirstMs, long LastMs) TimeRange
+    {
+        get
+        {
+            var (first, last) = (long.MaxValue, long.MinValue);
+            foreach (ref readonly var row in Rows) (first, last) = (Math.Min(first, row.LocalMs), Math.Max(last, row.LocalMs));
+            return (first, last);
+        }
+    }
+
     public KeyTable Keys { get; } = new();
 
     /// <summary>True if any parsed row has a key list, even an empty one.</summary>

@@ -19,7 +19,7 @@ internal static class GridSplice
     public static GridColumns? Join(GridColumns held, GridColumns update)
     {
         if (held.AlignNewest || held.HasEarly || update.HasEarly || held.Axis != update.Axis
-            || IsSplit(held) || IsSplit(update) || !HaveSameKeys(held, update)) return null;
+            || held.HasRanksPerKey || update.HasRanksPerKey || !GridColumns.AreSameKeys(held.Keys, update.Keys)) return null;
         var count = held.Count;
         var end = Math.Max(held.EndLocalMs, update.EndLocalMs);
         var isUpdateFull = IsFull(update, held);
@@ -92,17 +92,6 @@ internal static class GridSplice
             RowTimes = GridColumns.IrregularTimes(times, end, held.PeriodMs),
             Keyed = keyed, Single = single, RecordMs = isOneRecord ? held.RecordMs : 0, Ranks = isOneRecord ? null : ranks,
         };
-    }
-
-    private static bool IsSplit(GridColumns grid) => grid.Ranks is not null && grid.Ranks.Length > grid.Count;
-
-    private static bool HaveSameKeys(GridColumns held, GridColumns update)
-    {
-        if (ReferenceEquals(held.Keys, update.Keys)) return true;
-        if (held.Keys.Length != update.Keys.Length) return false;
-        for (var key = 0; key < held.Keys.Length; key++)
-            if (!held.Keys[key].AsSpan().SequenceEqual(update.Keys[key])) return false;
-        return true;
     }
 
     // Returns true if the grid has a number in every column that the other grid can have.

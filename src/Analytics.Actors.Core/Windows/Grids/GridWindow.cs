@@ -20,7 +20,9 @@ internal sealed class GridWindow : TopicWindow
     // A jump by a factor between JumpFrom and JumpTo suggests a different unit.
     private const double JumpFrom = 300, JumpTo = 3_000, HugeKw = 3_000;
 
+    // The whole grid, or only its recent periods while older rows are settled.
     private GridColumns? grid;
+    private SettledRows? settled;
     private long appliedMs;
     private CounterDetector counters;
 
@@ -28,26 +30,30 @@ internal sealed class GridWindow : TopicWindow
     {
     }
 
-    internal GridColumns? Grid => grid;
+    /// <summary>False to keep even a long grid whole, which must give the same results.</summary>
+    internal bool Splits { get; init; } = true;
+
+    /// <summary>The whole grid.</summary>
+    internal GridColumns? Grid => settled?.Join(grid!, withRanks: true) ?? grid;
 
     public override bool IsEmpty => grid is null;
 
     public override long? NewestTimeMs => grid is null ? null : EffectiveMs(grid, grid.NewestRowMs);
 
-    public override long SizeBytes => grid is null ? 0
-        : GridOverhead + (grid.RowTimes?.Length ?? 0) * sizeof(long) + grid.Keys.Sum(key => key.Length + 32L)
-            + grid.Keyed.Concat(grid.Single).Sum(column => column?.SizeBytes ?? 0);
+    public override long SizeBytes => grid is null ? 0 : GridOverhead + grid.SizeBytes + (settled?.SizeBytes ?? 0);
+
+    private int KeyCount => (settled?.Keys ?? grid?.Keys)?.Length ?? 0;
 
     public override WindowChange Apply(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs)
     {
-        var before = grid;
+        var before = (grid, settled);
         try
         {
             return ApplyRows(items, recordTimeMs, nowMs);
         }
         catch
         {
-            grid = before;
+            (grid, settled) = before;
             throw;
         }
         finally
@@ -67,7 +73,7 @@ internal sealed class GridWindow : TopicWindow
 
     private WindowChange ApplyRows(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs)
     {
-        var before = grid;
+        var before = (grid, settled);
         List<RejectedItem>? rejected = null;
         var rows = Context.Rows;
         var times = Context.Times;
@@ -96,17 +102,20 @@ internal sealed class GridWindow : TopicWindow
         {
             var ends = EndsOf(rows);
             if (ends != PeriodEnds.Unnamed) rows.MoveBack(axis.PeriodMs);
-            if (grid is not null && ends != grid.Ends) grid = grid.WithEnds(ends);
+            if (grid is not null && ends != grid.Ends) (grid, settled) = (Grid!.WithEnds(ends), null);
+            SplitFor(rows, axis);
             var count = rows.Rows.Length;
             var lastMs = rows.Rows[^1].LocalMs;
             var hasNumbers = rows.HasNumbers;
             WarnUnitJump(rows, grid);
             if (Topic.Align != GridAlignment.Newest) ExtraSamples.Warn(Context, rows, grid);
             var next = Merge(rows, axis);
-            if (next.Keys.Length > Math.Max(Plan.KeysMax, grid?.Keys.Length ?? 0))
+            var nextSettled = ReferenceEquals(next, grid) ? settled : settled?.Before(next);
+            var keyCount = (nextSettled?.Keys ?? next.Keys).Length;
+            if (keyCount > Math.Max(Plan.KeysMax, KeyCount))
             {
-                grid = before;
-                return TooManyKeys(items, next.Keys.Length);
+                (grid, settled) = before;
+                return TooManyKeys(items, keyCount);
             }
 
             next = next.Ends == ends ? next : next with { Ends = ends };
@@ -117,7 +126,7 @@ internal sealed class GridWindow : TopicWindow
             if (rows.Repeated > 0) WarnRepeatedTime(rows, next, items);
             if (changed && grid is not null) Context.Overwrites.CompareGrids(next, grid);
             if (changed && Topic.OutputOf is null) counters.Check(next, grid, Plan.Hints, times);
-            grid = next;
+            (grid, settled) = (next, nextSettled);
         }
 
         if (changed)
@@ -129,12 +138,24 @@ internal sealed class GridWindow : TopicWindow
         return new WindowChange(changed, rejected ?? (IReadOnlyList<RejectedItem>)[]);
     }
 
+    // Leaves in "grid" the part into which these rows must be merged.
+    private void SplitFor(GridRows rows, PeriodAxis axis)
+    {
+        if (!Splits || grid is null || (grid.Axis == axis && settled?.Admits(rows, grid) == true)) return;
+        (grid, settled) = (Grid!, null);
+        if (grid.Axis != axis || SettledRows.Split(grid) is not var (older, recent) || !older.Admits(rows, recent)) return;
+        // The recent periods alone may be too few to show a counter.
+        if (Topic.OutputOf is null) counters.Check(grid, null, Plan.Hints, Context.Times);
+        (grid, settled) = (recent, older);
+    }
+
     private WindowChange TooManyKeys(ReadOnlySpan<ReadOnlyMemory<byte>> items, int count) =>
         new(false, RecordFault.RejectAll(items, new Rejection(
         "too-many-keys",
         $"The window would hold {count} values of {Topic.Grid!.Keys}. The limit for this topic's window and series is {Plan.KeysMax}.")));
 
-    public override bool MayBeOutdated(long nowMs) => Topic.TtlMs is { } ttl && grid is not null && EffectiveMs(grid, grid.OldestRowMs) < nowMs - ttl;
+    public override bool MayBeOutdated(long nowMs) =>
+        Topic.TtlMs is { } ttl && grid is not null && EffectiveMs(grid, settled?.OldestRowMs ?? grid.OldestRowMs) < nowMs - ttl;
 
     public override bool Expire(long nowMs)
     {
@@ -146,13 +167,18 @@ internal sealed class GridWindow : TopicWindow
     // A separate method, because the closure would otherwise be allocated by every call of Expire.
     private void DropOlder(GridColumns held, long oldestMs)
     {
-        grid = Rebuild(held, held.Axis, time => EffectiveMs(held, time) >= oldestMs);
         MarkChanged();
+        if (settled is not null && Rebuild(held, held.Axis, held.Count) is { } recent && settled.Expire(IsKept, recent) is { } rest)
+            (grid, settled) = (recent, rest);
+        else
+            (grid, settled) = (Rebuild(Grid!, held.Axis, Topic.Window, IsKept), null);
+
+        bool IsKept(long timeMs) => EffectiveMs(held, timeMs) >= oldestMs;
     }
 
     private protected override void Save(StateWriter state)
     {
-        if (grid is not null) Save(grid, state);
+        if (Grid is { } whole) Save(whole, state);
         state.Close(WindowState.GridFieldNumber, 0);
     }
 
@@ -241,21 +267,21 @@ internal sealed class GridWindow : TopicWindow
         };
         var fits = count == Topic.Window && axis == Context.Axis
             && saved.AlignNewest == (Topic.Align == GridAlignment.Newest) && (Plan.KeysSlot >= 0 || saved.Keys.Length == 0);
-        grid = fits ? saved : Rebuild(saved, Context.Axis);
+        grid = fits ? saved : Rebuild(saved, Context.Axis, Topic.Window);
         MarkChanged();
     }
 
     protected override InputFragment ShapeCore()
     {
-        var shown = grid!.WithoutPartialSeries();
+        var shown = (settled?.Join(grid!, withRanks: false) ?? grid!).WithoutPartialSeries();
         return new GridFragment(Topic, shown, GridFragment.NamesOf(Plan, shown)).NestUnder(Topic.ShapeField);
     }
 
-    private GridColumns? Rebuild(GridColumns held, PeriodAxis axis, Func<long, bool>? keep = null)
+    private GridColumns? Rebuild(GridColumns held, PeriodAxis axis, int periods, Func<long, bool>? keep = null)
     {
         var rows = Context.Rows;
         held.CopyRows(rows, axis, keep);
-        var placed = GridColumns.Place(Topic, rows, axis);
+        var placed = GridColumns.Place(Topic, rows, axis, periods);
         rows.Clear();
         return placed is null ? null : placed with { Ends = held.Ends };
     }
@@ -270,7 +296,7 @@ internal sealed class GridWindow : TopicWindow
 
     private GridColumns Merge(GridRows rows, PeriodAxis axis)
     {
-        if (grid is null) return GridColumns.Place(Topic, rows, axis)!;
+        if (grid is null) return GridColumns.Place(Topic, rows, axis, Topic.Window)!;
         var held = grid;
         // Rows with only station-level values do not describe the guns, so they must not remove any gun.
         if (Topic.Mode == UpdateMode.Replace && (rows.HasKeyLists || grid.Keys.Length == 0))
@@ -284,17 +310,16 @@ internal sealed class GridWindow : TopicWindow
         }
 
         if (rows.Rows.IsEmpty) return held;
-        if (GridSplice.Join(held, GridColumns.Place(Topic, rows, axis, isWhole: false)!) is { } joined) return joined;
+        if (GridSplice.Join(held, GridColumns.Place(Topic, rows, axis, held.Count, isWhole: false)!) is { } joined) return joined;
         held.CopyRows(rows, axis);
-        var merged = GridColumns.Place(Topic, rows, axis)!;
+        var merged = GridColumns.Place(Topic, rows, axis, held.Count)!;
         return rows.IsNewest || !merged.ValueEquals(grid) ? merged : grid;
     }
 
     // Returns the grid without the periods that these rows span, or null if a newer record has already written to those periods.
     private GridColumns? WithoutRangeOf(GridRows rows, PeriodAxis axis)
     {
-        var (first, last) = (long.MaxValue, long.MinValue);
-        foreach (ref readonly var row in rows.Rows) (first, last) = (Math.Min(first, row.LocalMs), Math.Max(last, row.LocalMs));
+        var (first, last) = rows.TimeRange;
         var (from, until) = GridPlacement.SpanOf(first, last, Topic, axis.PeriodMs);
         return grid!.Without(grid.Axis.Of(axis.UtcMs(from)), grid.Axis.Of(axis.UtcMs(until)), rows.Rows[0].RecordMs);
     }
@@ -320,7 +345,7 @@ internal sealed class GridWindow : TopicWindow
                 var column = isKeyed ? held?.Keyed[series] : held?.Single[series - Plan.Series.Length];
                 // The newest period usually rules out a jump, which avoids scanning the whole column.
                 if (column is not null && largest > column.Largest(held!.Count - 1, 1) * JumpFrom)
-                    before[series] = Math.Max(before[series], column.Largest(0, held.Count));
+                    before[series] = Math.Max(before[series], Math.Max(column.Largest(0, held.Count), settled?.Largest(series) ?? 0));
                 (string How, double Than)? jump = IsJump(largest, before[series]) ? ("earlier values reached", before[series])
                     : held is null && before[series] == 0 && largest >= HugeKw && IsJump(largest, others[series])
                     ? ("other stations reached", others[series])
@@ -359,7 +384,7 @@ internal sealed class GridWindow : TopicWindow
                 else lacking ??= Plan.Series[series].Source;
             }
 
-            if (Plan.KeysSlot >= 0 && grid.Keys.Length == 0 && Array.TrueForAll(grid.Single, column => column is null))
+            if (Plan.KeysSlot >= 0 && KeyCount == 0 && Array.TrueForAll(grid.Single, column => column is null))
                 return $"{Topic.Grid!.Keys} and no values";
             return lacking is null || !hasNumbers ? null
                 : $"{lacking} (filled {(Topic.Fill switch { FillStrategy.Zero => "with 0", FillStrategy.Missing => "with null", _ => "per \"fill\"" })})";

@@ -11,7 +11,7 @@ internal static class ResentRows
     /// </summary>
     public static GridColumns Deduplicate(GridColumns held, GridRows rows)
     {
-        if (held.AlignNewest || held.RowTimes is not null || held.Ranks?.Length > held.Count || !AreRegular(rows, held.PeriodMs))
+        if (held.AlignNewest || held.RowTimes is not null || held.HasRanksPerKey || !AreRegular(rows, held.PeriodMs))
             return held;
         var all = rows.Rows;
         var count = held.Count;

@@ -19,10 +19,15 @@ internal sealed class AppendWindow : EntryWindow
     private const int MergedEntriesMax = 1_024;
     private const int SmallResultBytes = 128;
 
+    // In mode merge, finding the superseded entries parses all of them. After a record's first items, it is done once for this many.
+    private const int PrunedTogether = 256;
+
     // Most windows hold one entry and need no array. Larger windows use an array that grows as they fill.
     private Entry single;
     private Entry[]? several;
-    private int count;
+
+    // A full window drops an entry by advancing its first slot, and moves the others only when it reaches the end of the array.
+    private int first, count;
 
     public AppendWindow(WindowContext context) : base(context)
     {
@@ -35,7 +40,7 @@ internal sealed class AppendWindow : EntryWindow
 
     private int Capacity => Merges ? MergedEntriesMax : Topic.Window;
 
-    private Span<Entry> Slots => several is null ? new Span<Entry>(ref single) : several;
+    private Span<Entry> Slots => several is null ? new Span<Entry>(ref single) : several.AsSpan(first);
 
     public override bool IsEmpty => count == 0;
 
@@ -57,6 +62,7 @@ internal sealed class AppendWindow : EntryWindow
         }
         catch
         {
+            first = 0;
             Slots.Clear();
             before.CopyTo(Slots);
             count = before.Length;
@@ -79,6 +85,9 @@ internal sealed class AppendWindow : EntryWindow
         List<(long TimeMs, ReadOnlyMemory<byte> Item)>? taken = null;
         var changed = false;
         var added = TrackAdded(items.Length);
+        var lateCount = 0;
+        List<(byte[] Array, long TimeMs, int Index)>? unpruned = null;
+        List<(long, int, ReadOnlyMemory<byte>)>? late = null;
         for (var i = 0; i < items.Length; i++)
         {
             var item = items[i];
@@ -90,6 +99,12 @@ internal sealed class AppendWindow : EntryWindow
 
             var timeMs = Merges ? times.UpdateMs(time) : times.EntryMs(time);
             if (times.IsTooOld(timeMs)) continue;
+            var isLate = replacedMs is null && (time is not null || Topic.IsSpanContent) && count > 0 && Entries[^1].TimeMs > timeMs;
+            if (isLate && !Merges && ++lateCount > InsertedSinglyMax)
+            {
+                (late ??= []).Add((timeMs, i, Topic.IsSpanContent ? Context.Project(item.Span).ToArray() : item));
+                continue;
+            }
             if (replacedMs is not null) (taken ??= []).Add((timeMs, item));
             else if (Topic.IsSpanContent) AddInOrder(timeMs, Context.Project(item.Span));
             else if (time is null && !Merges) Append(timeMs, item.Span);
@@ -98,12 +113,18 @@ internal sealed class AppendWindow : EntryWindow
                 ReportOutdated(timeMs, i, items[i], ref rejected);
                 continue;
             }
-            else if (Merges && !PruneSuperseded(array, timeMs)) continue;
-
+            else if (Merges)
+            {
+                (unpruned ??= []).Add((array, timeMs, i));
+                if (i < InsertedSinglyMax || unpruned.Count == PrunedTogether) changed |= PruneSuperseded(unpruned, added);
+                continue;
+            }
             added?.Add((timeMs, i));
             changed = true;
         }
 
+        if (late is not null) changed |= MergeLate(late, Capacity, items, added, ref rejected);
+        if (unpruned is not null) changed |= PruneSuperseded(unpruned, added);
         if (added is [_, ..]) RejectEvicted(added, Entries.ToArray().Min(entry => entry.TimeMs), items, ref rejected);
         if (taken is not null) changed = Replace(taken, replacedMs!.Value);
 
@@ -213,16 +234,19 @@ internal sealed class AppendWindow : EntryWindow
         return true;
     }
 
-    // Drops the entries that newer entries supersede. Returns false if the added entry is one of them.
-    private bool PruneSuperseded(byte[] added, long timeMs)
+    // Drops the entries that newer entries supersede, and empties the list of new entries. Returns true if one of these stays.
+    private bool PruneSuperseded(List<(byte[] Array, long TimeMs, int Index)> unpruned, List<(long TimeMs, int Index)>? added)
     {
-        var isNewest = Entries[^1].Array == added;
+        if (unpruned.Count == 0) return false;
+        var newest = Entries[^1].Array;
         var superseded = AlignedShape.FindSuperseded(Plan, Entries);
+        var kept = unpruned.FindAll(entry => !superseded.Contains(entry.Array));
+        added?.AddRange(kept.Select(entry => (entry.TimeMs, entry.Index)));
+        if (kept.Count == 0 && unpruned[^1].Array == newest) Context.Times.Warn().EmptyRows++;
+        else if (kept.Count == 0) Context.Times.WarnOutdated(unpruned[^1].TimeMs, unpruned.Count);
         if (superseded.Count > 0) Keep((entry, _) => !superseded.Contains(entry.Array), 0);
-        if (!superseded.Contains(added)) return true;
-        if (isNewest) Context.Times.Warn().EmptyRows++;
-        else Context.Times.WarnOutdated(timeMs);
-        return false;
+        unpruned.Clear();
+        return kept.Count > 0;
     }
 
     /// <summary>Inserts the item in time order and returns its array. Returns null if the window is full of newer entries.</summary>
@@ -248,7 +272,7 @@ internal sealed class AppendWindow : EntryWindow
         {
             var oldest = slots[0];
             Context.Overwrites.CompareItems(item, oldest.Item.Span);
-            slots[1..count].CopyTo(slots);
+            slots = DropFirstSlot();
             var becomesInput = count == 1 && oldest.IsShared && (!Context.ExecutionPlan.IsEmpty || Topic.OutputOf is not null);
             slots[count - 1] = becomesInput ? AsSavedState(timeMs, item) : oldest.With(timeMs, item, Context.Pool);
             return;
@@ -256,13 +280,34 @@ internal sealed class AppendWindow : EntryWindow
 
         if (count == slots.Length)
         {
-            Array.Resize(ref several, Math.Min(Capacity, count * 2));
-            if (count == 1) several[0] = single;
-            single = default;
-            slots = several;
+            var larger = new Entry[Math.Min(Capacity, count * 2)];
+            slots.CopyTo(larger);
+            (several, first, single) = (larger, 0, default);
         }
+        Slots[count++] = Entry.Of(timeMs, item, Context.Pool);
+    }
 
-        slots[count++] = Entry.Of(timeMs, item, Context.Pool);
+    private protected override List<(long TimeMs, ReadOnlyMemory<byte> Item)> TakeAll()
+    {
+        List<(long, ReadOnlyMemory<byte>)> entries = new(count);
+        foreach (var entry in Entries) entries.Add((entry.TimeMs, entry.Item));
+        Slots.Clear();
+        count = 0;
+        return entries;
+    }
+
+    // Returns the slots without the oldest entry. The last of them is free.
+    private Span<Entry> DropFirstSlot()
+    {
+        if (several is null) return Slots;
+        several[first++] = default;
+        if (first + count <= several.Length) return Slots;
+        var length = Capacity + (Capacity / 4);
+        var target = several.Length < length ? new Entry[length] : several;
+        several.AsSpan(first).CopyTo(target);
+        target.AsSpan(count - 1).Clear();
+        (several, first) = (target, 0);
+        return Slots;
     }
 
     /// <summary>Drops the entries that do not match the predicate. Returns true if any entry was dropped.</summary>

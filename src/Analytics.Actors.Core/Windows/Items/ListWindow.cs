@@ -52,10 +52,17 @@ internal sealed class ListWindow(WindowContext context) : EntryWindow(context)
 
         var changed = false;
         var added = TrackAdded(items.Length);
+        var lateCount = 0;
+        List<(long, int, ReadOnlyMemory<byte>)>? late = null;
         for (var index = 0; index < accepted.Count; index++)
         {
             var (place, timeMs, hasOwnTime, item) = accepted[index];
             var isInOrder = !hasOwnTime || IsEmpty || lastMs <= timeMs;
+            if (!isInOrder && ++lateCount > InsertedSinglyMax)
+            {
+                (late ??= []).Add((timeMs, place, item));
+                continue;
+            }
             if (isInOrder) Append(timeMs, item.Span);
             else if (!TryInsert(timeMs, item.Span))
             {
@@ -67,6 +74,7 @@ internal sealed class ListWindow(WindowContext context) : EntryWindow(context)
             changed = true;
         }
 
+        if (late is not null) changed |= MergeLate(late, Topic.Window, items, added, ref rejected);
         if (added is [_, ..]) RejectEvicted(added, unorderedCount > 0 ? oldestMs : FirstMs(), items, ref rejected);
         if (changed) MarkChanged();
         return new WindowChange(changed, rejected ?? (IReadOnlyList<RejectedItem>)[]);
@@ -83,10 +91,8 @@ internal sealed class ListWindow(WindowContext context) : EntryWindow(context)
         if (unorderedCount > 0 && oldestMs < sinceMs) FindTimeRange();
         if (unorderedCount > 0 && oldestMs < sinceMs)
         {
-            var all = log;
-            (log, columns, unorderedCount) = (default, null, 0);
-            for (var offset = 0; offset < all.Bytes.Length;)
-                if (all.Read(ref offset) is var (timeMs, item) && timeMs >= sinceMs) Append(timeMs, item.Span);
+            foreach (var (timeMs, item) in TakeAll())
+                if (timeMs >= sinceMs) Append(timeMs, item.Span);
         }
 
         if (log.Count == before) return false;
@@ -129,6 +135,14 @@ internal sealed class ListWindow(WindowContext context) : EntryWindow(context)
         (oldestMs, newestMs) = IsEmpty ? (timeMs, timeMs) : (Math.Min(oldestMs, timeMs), Math.Max(newestMs, timeMs));
         log.Insert(log.Bytes.Length, timeMs, item);
         lastMs = timeMs;
+    }
+
+    private protected override List<(long TimeMs, ReadOnlyMemory<byte> Item)> TakeAll()
+    {
+        List<(long, ReadOnlyMemory<byte>)> entries = new(log.Count);
+        for (var offset = 0; offset < log.Bytes.Length;) entries.Add(log.Read(ref offset));
+        (log, columns, unorderedCount) = (default, null, 0);
+        return entries;
     }
 
     // Inserts an item after the last entry that is not newer. Returns false if the window is full of newer entries.

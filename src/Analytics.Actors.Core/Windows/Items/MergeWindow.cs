@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
@@ -17,33 +18,34 @@ namespace Analytics.Actors.Core.Windows.Items;
 /// </summary>
 internal sealed class MergeWindow : TopicWindow
 {
-    // The limit per device. Above the limit, the two oldest updates are merged.
-    private const int UpdatesMax = 16;
+    /// <summary>The limit on the devices of one station.</summary>
+    public const int DevicesMax = 100_000;
 
-    // Sorted by device, then in ascending order of precedence.
-    private Update[] held = [];
+    // Each later tariff is nested in the one before it, and modules parse inputs of at most 128 levels.
+    private const int NestedTariffsMax = 60;
+
+    private static readonly Rejection TooManyDevices = new(
+        "too-many-devices", FormattableString.Invariant($"The station already has {DevicesMax:N0} devices. Check the topic's \"device\", or set a \"ttl\"."));
+
+    private static readonly Rejection TooManyTariffs = new(
+        "window-full", FormattableString.Invariant($"The station already has {UpdateGroup.WaitingMax:N0} tariffs that have yet to take effect."));
+
+    // The first "count" slots are sorted by device, then in ascending order of precedence.
+    private ItemUpdate[] slots = [];
+    private int count, deviceCount;
     private long asOfMs;
 
     public MergeWindow(WindowContext context) : base(context)
     {
     }
 
-    /// <summary>One item in the window, with its device and validity period.</summary>
-    /// <param name="Code">The position of the device code in the item.</param>
-    /// <param name="ValidMs">The start of the validity period that the item declares.</param>
-    /// <param name="UntilMs">The end of that period.</param>
-    private readonly record struct Update(Entry Entry, JsonSlice Code, long ValidMs, long UntilMs) : IHasEntry
-    {
-        /// <summary>The update's time, or the start of its validity period if that is later.</summary>
-        public long FromMs => Entry.TimeMs;
+    /// <summary>An item of a record that is about to be applied.</summary>
+    /// <param name="Index">The index of the item in its station event.</param>
+    /// <param name="IsLast">True to treat the update as the newest, regardless of its time.</param>
+    /// <param name="IsRemoval">True if the update has only the code of a device, which it removes.</param>
+    private readonly record struct Edit(ItemUpdate Update, int Index, bool IsLast, bool IsRemoval = false);
 
-        public bool HasStartedAt(long timeMs) => FromMs != ValidMs || FromMs <= timeMs;
-        public bool HasEndedAt(long timeMs) => UntilMs < timeMs;
-        public ReadOnlySpan<byte> Item => Entry.Item.Span;
-        public ReadOnlySpan<byte> Device => Code.IsPresent ? Code.Of(Entry.Item.Span) : default;
-    }
-
-    public override bool IsEmpty => held.Length == 0;
+    public override bool IsEmpty => count == 0;
 
     public override long? NewestTimeMs => Held.NewestMs();
 
@@ -51,7 +53,7 @@ internal sealed class MergeWindow : TopicWindow
 
     public override long SizeBytes => Held.SizeBytes();
 
-    private ReadOnlySpan<Update> Held => held;
+    private ReadOnlySpan<ItemUpdate> Held => slots.AsSpan(0, count);
 
     private bool HasValidity => Plan.FromSlot >= 0 || Plan.UntilSlot >= 0;
 
@@ -65,15 +67,15 @@ internal sealed class MergeWindow : TopicWindow
         // A single item is fully read before the window changes. Otherwise the updates are saved for a rollback, and their arrays are not
         // reused.
         if (items.Length == 1) return ApplyItems(items, recordTimeMs, nowMs);
-        foreach (ref var update in held.AsSpan()) update = update with { Entry = update.Entry with { IsShared = true } };
-        Update[] before = [.. held];
+        foreach (ref var update in slots.AsSpan(0, count)) update = update with { Entry = update.Entry with { IsShared = true } };
+        var before = (Held.ToArray(), count, deviceCount);
         try
         {
             return ApplyItems(items, recordTimeMs, nowMs);
         }
         catch
         {
-            held = before;
+            (slots, count, deviceCount) = before;
             throw;
         }
     }
@@ -85,27 +87,26 @@ internal sealed class MergeWindow : TopicWindow
         return IsEmpty && HasDevices ? change with { Triggers = false } : change;
     }
 
-    private bool Remove(ReadOnlySpan<byte> device)
-    {
-        var (start, end) = GroupOf(device);
-        held = [.. held.AsSpan(0, start), .. held.AsSpan(end)];
-        return end > start;
-    }
-
     private WindowChange ApplyItems(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs)
     {
         List<RejectedItem>? rejected = null;
         var times = Context.Times;
         times.Begin(recordTimeMs, nowMs);
         var changed = !IsLatestOfDevice && Expire(nowMs);
+        Edit single = default;
+        var edits = items.Length == 1 ? new Span<Edit>(ref single) : new Edit[items.Length];
+        var editCount = 0;
+        var arrivedMs = Topic.Mode == UpdateMode.Append ? LastArrivalMs() : long.MinValue;
+        var hasAged = false;
         for (var i = 0; i < items.Length; i++)
         {
             var item = items[i];
             if (HasDevices && DeviceCode.IsRemoval(item.Span))
             {
                 // The removal of an expired device must trigger nothing, whether or not a sweep has come first.
-                Age(nowMs);
-                changed |= Remove(DeviceCode.RemovedBy(item.Span));
+                if (!hasAged) Age(nowMs);
+                hasAged = true;
+                edits[editCount++] = RemovalOf(DeviceCode.RemovedBy(item.Span).ToArray(), i);
                 continue;
             }
             if (ItemValidator.CheckNew(Context, ref item, i, ref rejected, out var code, out var time) is { } reason)
@@ -116,24 +117,27 @@ internal sealed class MergeWindow : TopicWindow
 
             var timeMs = IsLatestOfDevice ? times.EntryMs(time) : times.UpdateMs(time);
             // In mode append, items without an event time keep their arrival order.
-            if (Topic.Mode == UpdateMode.Append && time is null)
-                foreach (ref readonly var before in held.AsSpan())
-                    if (before.FromMs != before.ValidMs) timeMs = Math.Max(timeMs, before.FromMs);
+            if (Topic.Mode == UpdateMode.Append && time is null) timeMs = Math.Max(timeMs, arrivedMs);
             if (times.IsTooOld(timeMs)) continue;
             var (validMs, untilMs) = ValidityOf(item.Span);
-            var update = new Update(Entry.Of(Math.Max(timeMs, validMs), item.Span, Context.Pool), code, validMs, untilMs);
-            if (Put(update, isLast: IsLatestOfDevice && time is null))
-            {
-                changed = true;
-                continue;
-            }
-
-            times.WarnOutdated(timeMs);
-            update.Entry.Release(Context.Pool);
+            if (timeMs > validMs) arrivedMs = Math.Max(arrivedMs, timeMs);
+            var update = new ItemUpdate(Entry.Of(Math.Max(timeMs, validMs), item.Span, Context.Pool), code, validMs, untilMs);
+            edits[editCount++] = new Edit(update, i, IsLast: IsLatestOfDevice && time is null);
         }
-
+        changed |= Put(edits[..editCount], items, ref rejected);
         if (changed) MarkChanged();
         return new WindowChange(changed, rejected ?? (IReadOnlyList<RejectedItem>)[]);
+    }
+
+    private static Edit RemovalOf(byte[] code, int index) =>
+        new(new ItemUpdate(new Entry(0, code, code.Length), new JsonSlice(0, code.Length, default), 0, 0), index, IsLast: true, IsRemoval: true);
+
+    private long LastArrivalMs()
+    {
+        var lastMs = long.MinValue;
+        foreach (ref readonly var update in Held)
+            if (update.FromMs != update.ValidMs) lastMs = Math.Max(lastMs, update.FromMs);
+        return lastMs;
     }
 
     /// <summary>
@@ -144,7 +148,7 @@ internal sealed class MergeWindow : TopicWindow
         if (ChangesValidityBy(nowMs)) MarkChanged();
         asOfMs = Math.Max(asOfMs, nowMs);
         if (Topic.TtlMs is not { } ttl || !IsAnyIdleSince(nowMs - ttl)) return false;
-        held = ActiveSince(nowMs - ttl);
+        KeepActiveSince(nowMs - ttl);
         MarkChanged();
         return true;
     }
@@ -154,7 +158,7 @@ internal sealed class MergeWindow : TopicWindow
     private bool ChangesValidityBy(long nowMs)
     {
         if (!HasValidity || nowMs <= asOfMs) return false;
-        foreach (ref readonly var update in held.AsSpan())
+        foreach (ref readonly var update in Held)
         {
             var starts = update.HasStartedAt(asOfMs) != update.HasStartedAt(nowMs);
             var ends = update.HasEndedAt(asOfMs) != update.HasEndedAt(nowMs);
@@ -168,37 +172,49 @@ internal sealed class MergeWindow : TopicWindow
     private bool IsAnyIdleSince(long timeMs)
     {
         var isAnyOlder = false;
-        foreach (ref readonly var update in held.AsSpan()) isAnyOlder |= update.FromMs < timeMs;
+        foreach (ref readonly var update in Held) isAnyOlder |= update.FromMs < timeMs;
         if (!isAnyOlder) return false;
-        for (var end = 0; end < held.Length;)
+        for (var end = 0; end < count;)
         {
-            end = GroupOf(held[end].Device).End;
-            if (held[end - 1].FromMs < timeMs) return true;
+            end = GroupOf(slots[end].Device).End;
+            if (slots[end - 1].FromMs < timeMs) return true;
         }
 
         return false;
     }
 
-    private Update[] ActiveSince(long timeMs) => Array.FindAll(held, update => held[GroupOf(update.Device).End - 1].FromMs >= timeMs);
+    private void KeepActiveSince(long timeMs)
+    {
+        List<ItemUpdate> active = [];
+        deviceCount = 0;
+        for (int start = 0, end; start < count; start = end)
+        {
+            end = GroupOf(slots[start].Device).End;
+            if (slots[end - 1].FromMs < timeMs) continue;
+            active.AddRange(Held[start..end]);
+            deviceCount++;
+        }
+        (slots, count) = ([.. active], active.Count);
+    }
 
-    private protected override ReadOnlySpan<byte> NewestItem() => HasDevices ? [] : Merged(held, asOfMs);
+    private protected override ReadOnlySpan<byte> NewestItem() => HasDevices ? [] : Context.Updates.Merged(Held, asOfMs);
 
     private protected override void Save(StateWriter state)
     {
-        for (var i = held.Length - 1; i >= 0; i--)
+        for (var i = count - 1; i >= 0; i--)
         {
             var mark = state.Length;
             if (HasDevices)
             {
-                state.Bytes(DeviceState.ItemFieldNumber, held[i].Item);
-                state.Number(DeviceState.TimeMsFieldNumber, held[i].FromMs);
-                DeviceCode.Save(held[i].Device, DeviceState.DeviceFieldNumber, state);
+                state.Bytes(DeviceState.ItemFieldNumber, slots[i].Item);
+                state.Number(DeviceState.TimeMsFieldNumber, slots[i].FromMs);
+                DeviceCode.Save(slots[i].Device, DeviceState.DeviceFieldNumber, state);
                 state.Close(DevicesState.DevicesFieldNumber, mark);
                 continue;
             }
 
-            state.Bytes(EntryState.ItemFieldNumber, held[i].Item);
-            state.Number(EntryState.TimeMsFieldNumber, held[i].FromMs);
+            state.Bytes(EntryState.ItemFieldNumber, slots[i].Item);
+            state.Number(EntryState.TimeMsFieldNumber, slots[i].FromMs);
             state.Close(EntriesState.EntriesFieldNumber, mark);
         }
 
@@ -208,13 +224,16 @@ internal sealed class MergeWindow : TopicWindow
     /// <summary>Restores the updates that the topic's current configuration accepts.</summary>
     internal void Restore(IEnumerable<(long TimeMs, ReadOnlyMemory<byte> Item)> saved)
     {
+        List<Edit> edits = [];
         foreach (var (timeMs, bytes) in saved)
         {
             var item = bytes;
             if (!ItemValidator.CheckStored(Context, ref item, out var code)) continue;
             var (validMs, untilMs) = ValidityOf(item.Span);
-            Put(new Update(Entry.Of(timeMs, item.Span, Context.Pool), code, validMs, untilMs), isLast: IsLatestOfDevice);
+            edits.Add(new Edit(new ItemUpdate(Entry.Of(timeMs, item.Span, Context.Pool), code, validMs, untilMs), 0, IsLast: IsLatestOfDevice));
         }
+        List<RejectedItem>? none = null;
+        Put(CollectionsMarshal.AsSpan(edits), [], ref none);
 
         MarkChanged();
     }
@@ -223,10 +242,10 @@ internal sealed class MergeWindow : TopicWindow
     {
         if (!HasDevices) return Shape(asOfMs)?.NestUnder(Topic.ShapeField);
         var json = new JsonBuilder().StartList();
-        for (var at = 0; at < held.Length;)
+        for (var at = 0; at < count;)
         {
-            var (start, end) = GroupOf(held[at].Device);
-            var item = end - start == 1 ? held[start].Entry.Item : Merged(held.AsSpan(start, end - start), asOfMs);
+            var (start, end) = GroupOf(slots[at].Device);
+            var item = end - start == 1 ? slots[start].Entry.Item : Context.Updates.Merged(Held[start..end], asOfMs);
             if (Plan.Fields.Length == 0) json.Value(item.Span);
             else FieldsShape.WriteObject(Plan, item, json);
             at = end;
@@ -235,116 +254,105 @@ internal sealed class MergeWindow : TopicWindow
         return new JsonFragment(Context.FieldNames, [json.EndList().ToArray()]);
     }
 
-    private InputFragment? Shape(long timeMs)
+    private InputFragment? Shape(long timeMs, int level = 0)
     {
-        var item = Merged(held, timeMs);
+        var item = Context.Updates.Merged(Held, timeMs);
         var next = long.MaxValue;
-        foreach (ref readonly var update in held.AsSpan())
+        foreach (ref readonly var update in Held)
             if (!update.HasStartedAt(timeMs)) next = Math.Min(next, update.FromMs);
         var now = item.Length == 0 ? null : AppendWindow.Shape(Plan, [new Entry(timeMs, item, item.Length, true)]);
-        if (Topic.Tariff is not { } tariff || next == long.MaxValue || Shape(next) is not { } later) return now;
+        if (Topic.Tariff is not { } tariff || next == long.MaxValue || level == NestedTariffsMax || Shape(next, level + 1) is not { } later) return now;
         return FragmentJson.With(now, tariff.Next, later.ToJsonObject());
     }
 
-    /// <param name="isLast">True to treat the update as the newest, regardless of its time.</param>
-    private bool Put(in Update update, bool isLast)
+    /// <summary>Applies the edits in one pass over the devices. Returns true if the window has changed.</summary>
+    /// <param name="items">The items of the station event. Empty for a restore, which knows no limits.</param>
+    private bool Put(ReadOnlySpan<Edit> edits, ReadOnlySpan<ReadOnlyMemory<byte>> items, ref List<RejectedItem>? rejected)
     {
-        var (start, end) = GroupOf(update.Device);
-        var place = end;
-        while (!isLast && place > start && IsOlder(update, held[place - 1])) place--;
-        // In the common case, the item replaces its only predecessor.
-        if (end - start == 1 && place == end && Covers(update, held[start]))
+        if (edits.IsEmpty) return false;
+        if (edits.Length == 1 || !HasDevices)
         {
-            Context.Overwrites.CompareItems(update.Item, held[start].Item);
-            held[start].Entry.Release(Context.Pool);
-            held[start] = update;
-            return true;
+            var (start, end) = GroupOf(edits[0].Update.Device);
+            if (edits is [{ IsRemoval: false } only] && Context.Updates.Replaces(only.Update, Held[start..end], only.IsLast, asOfMs))
+            {
+                slots[start] = only.Update;
+                return true;
+            }
+            var isChanged = EditDevice(Held[start..end], edits, items, ref rejected);
+            if (isChanged) Replace(start, end, Context.Updates.End());
+            return isChanged;
         }
 
-        return Insert(update, start, place, end);
+        Edit[] sorted = [.. edits.ToArray().Order(Comparer<Edit>.Create(static (one, other) => DeviceCode.Compare(one.Update.Device, other.Update.Device)))];
+        var edited = new List<ItemUpdate>(count + sorted.Length);
+        var (changed, copied) = (false, 0);
+        for (int first = 0, next = 0; first < sorted.Length; first = next)
+        {
+            while (next < sorted.Length && DeviceCode.Compare(sorted[next].Update.Device, sorted[first].Update.Device) == 0) next++;
+            var (start, end) = GroupOf(sorted[first].Update.Device);
+            if (!EditDevice(Held[start..end], sorted.AsSpan(first..next), items, ref rejected)) continue;
+            edited.AddRange(Held[copied..start]);
+            edited.AddRange(Context.Updates.End());
+            (changed, copied) = (true, end);
+        }
+        Replace(0, copied, CollectionsMarshal.AsSpan(edited));
+        return changed;
     }
 
-    private bool Insert(Update update, int start, int place, int end)
+    // Leaves the device's updates in the context's group. Returns true if they have changed.
+    private bool EditDevice(ReadOnlySpan<ItemUpdate> held, ReadOnlySpan<Edit> edits, ReadOnlySpan<ReadOnlyMemory<byte>> items, ref List<RejectedItem>? rejected)
     {
-        var group = new List<Update>(end - start + 1);
-        group.AddRange(held.AsSpan(start, place - start));
-        group.Add(update);
-        group.AddRange(held.AsSpan(place, end - place));
-        for (var i = group.Count - 2; i >= 0; i--)
-            if (IsCovered(group, i)) group.RemoveAt(i);
-        var isKept = group.Exists(kept => ReferenceEquals(kept.Entry.Array, update.Entry.Array));
-        if (group.Count > UpdatesMax) MergeOldest(group);
-        held = [.. held.AsSpan(0, start), .. group, .. held.AsSpan(end)];
-        return isKept;
+        var group = Context.Updates;
+        group.Begin(held, asOfMs);
+        var isBeyondLimit = held.IsEmpty && deviceCount >= DevicesMax;
+        var changed = false;
+        foreach (ref readonly var edit in edits)
+        {
+            if (edit.IsRemoval)
+            {
+                changed |= !group.IsEmpty;
+                group.Begin([], asOfMs);
+            }
+            else if (!items.IsEmpty && (isBeyondLimit || (group.IsFull && !edit.Update.HasStartedAt(asOfMs))))
+            {
+                (rejected ??= []).Add(new RejectedItem(edit.Index, isBeyondLimit ? TooManyDevices : TooManyTariffs, items[edit.Index]));
+            }
+            else if (group.Add(edit.Update, edit.IsLast))
+            {
+                changed = true;
+            }
+            else if (!items.IsEmpty)
+            {
+                Context.Times.WarnOutdated(edit.Update.FromMs);
+                edit.Update.Entry.Release(Context.Pool);
+            }
+        }
+        deviceCount += (held.IsEmpty ? 0 : -1) + (group.IsEmpty ? 0 : 1);
+        return changed;
     }
 
-    private static bool IsOlder(in Update one, in Update other) =>
-        one.FromMs < other.FromMs || (one.FromMs == other.FromMs && one.ValidMs < other.ValidMs);
-
-    // Returns true if the newer update applies whenever the older one does and supersedes all of its fields.
-    private bool Covers(in Update newer, in Update older) =>
-        Outlasts(newer, older) && (Topic.Mode != UpdateMode.Merge || ItemMerger.Covers(newer.Item, older.Item));
-
-    private bool Outlasts(in Update newer, in Update older) =>
-        newer.HasStartedAt(Math.Max(asOfMs, older.FromMs)) && newer.UntilMs >= older.UntilMs;
-
-    private bool IsCovered(List<Update> group, int index)
+    private void Replace(int start, int end, ReadOnlySpan<ItemUpdate> updates)
     {
-        var older = group[index];
-        for (var i = index + 1; i < group.Count; i++)
-            if (Covers(group[i], older)) return true;
-        if (Topic.Mode != UpdateMode.Merge) return false;
-        for (var i = index + 1; i < group.Count; i++)
-            if (Outlasts(group[i], older)) Context.Merger.Add(group[i].Entry.Item);
-        return Context.Merger.CoverTogether(older.Item);
-    }
-
-    // Merges the two oldest partial updates into one item.
-    private void MergeOldest(List<Update> group)
-    {
-        var oldest = group[..2];
-        if (!oldest[1].HasStartedAt(asOfMs)) return;
-        var item = Merged([.. oldest], asOfMs);
-        group.RemoveAt(0);
-        var rejected = (List<RejectedItem>?)null;
-        ReadOnlyMemory<byte> bytes = item;
-        ItemValidator.Check(Context, ref bytes, 0, ref rejected, out var code, out _);
-        group[0] = oldest[1] with { Entry = new Entry(oldest[1].FromMs, item, item.Length, true), Code = code };
-    }
-
-    // Merges the updates that have started by this time into one item. Updates that have ended have lower precedence. Returns an empty
-    // array if none has started.
-    private byte[] Merged(ReadOnlySpan<Update> updates, long timeMs)
-    {
-        if (updates.Length == 1) return updates[0].HasStartedAt(timeMs) ? updates[0].Item.ToArray() : [];
-        var started = new List<Update>(updates.Length);
-        foreach (ref readonly var update in updates)
-            if (update.HasStartedAt(timeMs) && update.HasEndedAt(timeMs)) started.Add(update);
-        foreach (ref readonly var update in updates)
-            if (update.HasStartedAt(timeMs) && !update.HasEndedAt(timeMs)) started.Add(update);
-        if (started.Count == 0) return [];
-        if (started.Count == 1 || Topic.Mode != UpdateMode.Merge) return started[^1].Entry.Item.ToArray();
-        // Positions of one division of the day must not be mixed with those of another.
-        var wholeDay = Topic.Tariff is null ? -1 : started.FindLastIndex(update => TariffPositions.Of(Plan, update.Item).IsWholeDay);
-        var dropsPositions = wholeDay > 0
-            && started.Take(wholeDay)
-                .Max(older => TariffPositions.Of(Plan, older.Item).Highest) > TariffPositions.Of(Plan, started[wholeDay].Item).Highest;
-        foreach (var update in started) Context.Merger.Add(update.Entry.Item);
-        return Context.Merger.Merge(dropsPositions ? wholeDay : 0);
+        var newCount = count - (end - start) + updates.Length;
+        if (newCount > slots.Length) Array.Resize(ref slots, newCount + (newCount / 8));
+        slots.AsSpan(end..count).CopyTo(slots.AsSpan(start + updates.Length));
+        updates.CopyTo(slots.AsSpan(start));
+        if (newCount < count) slots.AsSpan(newCount..count).Clear();
+        count = newCount;
     }
 
     private (int Start, int End) GroupOf(ReadOnlySpan<byte> device)
     {
-        if (!HasDevices) return (0, held.Length);
-        var (start, end) = (0, held.Length);
+        if (!HasDevices) return (0, count);
+        var (start, end) = (0, count);
         while (start < end)
         {
             var middle = (start + end) / 2;
-            if (DeviceCode.Compare(held[middle].Device, device) < 0) start = middle + 1;
+            if (DeviceCode.Compare(slots[middle].Device, device) < 0) start = middle + 1;
             else end = middle;
         }
 
-        while (end < held.Length && DeviceCode.Compare(held[end].Device, device) == 0) end++;
+        while (end < count && DeviceCode.Compare(slots[end].Device, device) == 0) end++;
         return (start, end);
     }
 

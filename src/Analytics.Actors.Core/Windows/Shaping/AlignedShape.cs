@@ -26,6 +26,7 @@ internal static class AlignedShape
             first = entries.Length - 1;
         }
 
+        AbsentValues.RequireFew(entries.Length - first, keys.Count, values.Max(rows => rows.Sum(row => (long)row.Count)), "keys");
         var builder = new FragmentBuilder(plan, values.Length + 2);
         builder.Add(aligned.TimesName, List(times.Skip(first)));
         builder.Add(aligned.KeysName, List(order.Select(key => (ReadOnlyMemory<byte>)keys.Spelling(key))));
@@ -104,28 +105,25 @@ internal static class AlignedShape
 
     private static byte[] Table(Dictionary<int, ReadOnlyMemory<byte>>[] rows, int[] order, int first, byte[]? defaultValue)
     {
-        var columns = new ReadOnlyMemory<byte>[order.Length][];
-        for (var key = 0; key < order.Length; key++)
-        {
-            columns[key] = new ReadOnlyMemory<byte>[rows.Length];
-            for (var row = 0; row < rows.Length; row++) columns[key][row] = rows[row].GetValueOrDefault(key);
-            Fill.Values(columns[key], [], FillStrategy.Forward);
-        }
-
+        // Each key begins with its first value, which fills the rows before it.
+        var latest = new ReadOnlyMemory<byte>[order.Length];
+        for (var row = rows.Length - 1; row >= 0; row--) Update(rows[row]);
         var json = new JsonBuilder().StartList();
-        for (var row = first; row < rows.Length; row++)
+        for (var row = 0; row < rows.Length; row++)
         {
+            Update(rows[row]);
+            if (row < first) continue;
             json.StartList();
-            foreach (var key in order)
-            {
-                var value = columns[key][row].Span;
-                json.Value(JsonText.IsNull(value) && defaultValue is not null ? defaultValue : value);
-            }
-
+            foreach (var key in order) json.Value(latest[key].IsEmpty ? defaultValue ?? JsonText.Null : latest[key].Span);
             json.EndList();
         }
-
         return json.EndList().ToArray();
+
+        void Update(Dictionary<int, ReadOnlyMemory<byte>> values)
+        {
+            foreach (var (key, value) in values)
+                if (!JsonText.IsNull(value.Span)) latest[key] = value;
+        }
     }
 
     private static byte[] List(IEnumerable<ReadOnlyMemory<byte>> values)

@@ -40,7 +40,7 @@ internal sealed class JsonFragment : InputFragment
 
     public override ReadOnlyMemory<byte> GetJson(string name)
     {
-        var index = Array.IndexOf(names, name);
+        var index = NameIndex.Of(names, name);
         return index < 0 ? default : values[index];
     }
 

@@ -18,6 +18,7 @@ internal sealed class ListColumns(WindowPlan plan)
 
     // The field names of each entry, if the topic selects no fields.
     private SlidingBuffer<string[]> names;
+    private long valueCount;
 
     /// <summary>The number of entries.</summary>
     public int Count { get; private set; }
@@ -51,6 +52,7 @@ internal sealed class ListColumns(WindowPlan plan)
     {
         foreach (ref var column in columns.AsSpan()) column.DropFirst();
         if (HasTimes) times.DropFirst(1);
+        if (HasAllFields) valueCount -= names.Span[0].Length;
         if (HasAllFields) names.DropFirst(1);
         Count--;
     }
@@ -60,6 +62,7 @@ internal sealed class ListColumns(WindowPlan plan)
     {
         foreach (ref var column in columns.AsSpan()) column.DropLast();
         if (HasTimes) times.DropLast(1);
+        if (HasAllFields) valueCount -= names.Span[^1].Length;
         if (HasAllFields) names.DropLast(1);
         Count--;
     }
@@ -92,6 +95,8 @@ internal sealed class ListColumns(WindowPlan plan)
     {
         var own = entry?.NameArray ?? [];
         names.Append(1)[0] = own;
+        valueCount += own.Length;
+        AbsentValues.RequireFew(Count + 1, columns.Length, valueCount, "fields");
         if (StartsColumns(own))
         {
             for (var index = 0; index < columns.Length; index++) columns[index].Add(index < own.Length ? entry!.JsonAt(index).Span : [], plan.Topic.Fill);
@@ -99,7 +104,9 @@ internal sealed class ListColumns(WindowPlan plan)
         }
 
         var positions = own.Index().ToDictionary(static field => field.Item, static field => field.Index, StringComparer.Ordinal);
-        columns = [.. columns, .. own.Except(columns.Select(static column => column.Name)).Select(NewColumn)];
+        List<string> added = [.. own.Except(columns.Select(static column => column.Name))];
+        AbsentValues.RequireFew(Count + 1, columns.Length + added.Count, valueCount, "fields");
+        columns = [.. columns, .. added.Select(NewColumn)];
         foreach (ref var column in columns.AsSpan())
             column.Add(positions.TryGetValue(column.Name, out var position) ? entry!.JsonAt(position).Span : [], plan.Topic.Fill);
     }

@@ -35,7 +35,7 @@ internal sealed class ListFragment(TopicConfiguration topic, string[] names, Lis
 
     public override ReadOnlyMemory<byte> GetJson(string name)
     {
-        if (Array.IndexOf(names, name) is not (>= 0 and var index)) return default;
+        if (NameIndex.Of(names, name) is not (>= 0 and var index)) return default;
         if ((serialized ??= new byte[names.Length][])[index] is { } known) return known;
         using var json = new PooledBuffer();
         if (HasGaps(index)) WriteFilled(lists[index].Text, json);
@@ -45,7 +45,7 @@ internal sealed class ListFragment(TopicConfiguration topic, string[] names, Lis
 
     public override void WriteJson(string name, IBufferWriter<byte> destination)
     {
-        if (Array.IndexOf(names, name) is not (>= 0 and var index)) return;
+        if (NameIndex.Of(names, name) is not (>= 0 and var index)) return;
         if (HasGaps(index))
         {
             destination.Write(GetJson(name).Span);
@@ -75,7 +75,7 @@ internal sealed class ListFragment(TopicConfiguration topic, string[] names, Lis
     /// <param name="hasRows">True if the field is a list of lists.</param>
     public bool TryGetNumbers(string name, out NumericSeries series, out bool hasRows)
     {
-        var (_, numbers, rowLength) = Array.IndexOf(names, name) is >= 0 and var index ? lists[index] : default;
+        var (_, numbers, rowLength) = NameIndex.Of(names, name) is >= 0 and var index ? lists[index] : default;
         (series, hasRows) = (default, rowLength > 0);
         // A list that mixes rows with scalar padding is not a series.
         if (numbers.IsEmpty || (hasRows && Padding > 0 && !FillsFromNeighbors)) return false;

@@ -98,8 +98,7 @@ internal static class ItemValidator
             return CheckElements(plan, ref item, new JsonSlice(0, item.Length, kind), index, ref rejected);
         }
 
-        if (kind != JsonTokenType.StartObject)
-            return new Rejection("item-not-object", $"The item is {JsonText.KindName(kind)}, but an object is expected.");
+        if (kind != JsonTokenType.StartObject) return JsonFaults.ItemNotObject(kind);
         if (plan.TimeSlot < 0 && !plan.ChecksFields
             && shape is not (ShapeKind.Columns or ShapeKind.Aligned or ShapeKind.Tariff or ShapeKind.Devices))
             return null;
@@ -223,6 +222,11 @@ internal static class ItemValidator
                 continue;
             }
 
+            if (rejected?.Count - rejectedBefore == RecordLimits.ItemsMax)
+            {
+                rejected!.RemoveRange(rejectedBefore, RecordLimits.ItemsMax);
+                return RecordLimits.TooManyItems;
+            }
             kept ??= elements[..i];
             (rejected ??= []).Add(new RejectedItem(index, reason, element, RejectedForm.Element));
         }

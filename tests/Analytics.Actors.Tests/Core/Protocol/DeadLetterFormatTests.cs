@@ -65,7 +65,7 @@ public class DeadLetterFormatTests
     [Fact]
     public void Numbers_in_rows_and_messages_keep_their_meaning()
     {
-        string.Join(' ', Enum.GetValues<RejectedForm>().Select(form => $"{form}={(int)form}")).ShouldBe("Internal=0 Record=1 Item=2 Element=3 Filtered=4");
+        string.Join(' ', Enum.GetValues<RejectedForm>().Select(form => $"{form}={(int)form}")).ShouldBe("Internal=0 Record=1 Item=2 Element=3 Filtered=4 Items=5");
         string.Join(' ', Enum.GetValues<DeadLetterState>().Select(state => $"{state}={(int)state}")).ShouldBe("Open=1 Replayed=2 Discarded=3");
     }
 }

@@ -215,7 +215,7 @@ public class RecordReaderTests
     private static bool Agree(TopicConfiguration topic, byte[] record)
     {
         var split = new SplitRecord();
-        if (!new RecordReader(EnvelopePlan.For(topic), record, split, default, int.MaxValue).TrySplit()) return false;
+        if (!new RecordReader(EnvelopePlan.For(topic), record, split, default).TrySplit()) return false;
         var items = split.Events.SelectMany(stationEvent => IndexesOf(split, stationEvent).Select(index => (index, stationEvent.StationText))).ToHashSet();
         foreach (var item in ReferenceReader.Items(topic, record)) items.ShouldContain(item, Shown(record));
         AgreeOnItem(topic, record, split);

@@ -148,10 +148,9 @@ public class RecordSplitterBadInputTests
         Rejected(DefaultTopics.Meter, Encoding.UTF8.GetBytes(text)).ShouldBe("not-json");
         Rejected(DefaultTopics.Meter, Encoding.UTF8.GetBytes(new string('[', size))).ShouldBe("not-json");
         Rejected(DefaultTopics.Meter, Encoding.UTF8.GetBytes($$"""{"stationId":{{new string('1', size)}}}""")).ShouldBe("invalid-id");
-        var numbers = SampleRecords.Split(DefaultTopics.All[DefaultTopics.Param],
-            DefaultTopics.Bytes("[" + string.Concat(Enumerable.Repeat("1,", size / 2)) + "{\"stationId\":\"A\"}]"));
-        numbers.Events.Single().Index.ShouldBe(size / 2);
-        numbers.Rejected.Count.ShouldBe(size / 2);
+        Rejected(DefaultTopics.Param, Encoding.UTF8.GetBytes($"[{string.Concat(Enumerable.Repeat("1,", size / 2))}{{}}]")).ShouldBe("too-many-items");
+        Rejected(DefaultTopics.Meter, Encoding.UTF8.GetBytes($"{{{string.Concat(Enumerable.Range(0, size / 12).Select(n => $"\"f{n}\":1,"))}\"stationId\":\"A\"}}"))
+            .ShouldBe("too-many-fields");
     }
 
     [Fact]

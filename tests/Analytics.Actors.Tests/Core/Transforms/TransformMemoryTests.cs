@@ -102,8 +102,7 @@ public class TransformMemoryTests
     }
 
     [Theory]
-    [InlineData("value", 250_001, "transform-failed", "more than 250000 items")]
-    [InlineData("[[{stationId: 'S1'}], value][]", 10_001, "item-not-object", "more than 10000 invalid items")]
+    [InlineData("value", 250_001, "too-many-items", "more than 250,000 items")]
     [InlineData("from_items([[pad_left('', `70000`), `1`]])", 1, "transform-failed", "a field name")]
     public void A_result_that_exceeds_a_limit_is_one_dead_letter(string expression, int count, string code, string cause)
     {
@@ -121,12 +120,11 @@ public class TransformMemoryTests
     [InlineData("{rows: value}", "[", "1,", "1]", "rows")]
     public void A_list_inside_a_string_has_the_limit_on_items(string expression, string start, string element, string end, string envelope)
     {
-        var text = start + string.Concat(Enumerable.Repeat(element, RecordTransforms.ItemsMax + 1)) + end;
+        var text = start + string.Concat(Enumerable.Repeat(element, RecordLimits.ItemsMax + 1)) + end;
         var split = Split(expression, JsonSerializer.SerializeToUtf8Bytes(text), "S1"u8.ToArray(), envelope: envelope);
 
         split.Items.ShouldBeEmpty();
-        split.Rejected.ShouldHaveSingleItem().Reason.Code.ShouldBe("transform-failed");
-        split.Rejected[0].Reason.Detail.ShouldContain("more than 250000 items");
+        split.Rejected.ShouldHaveSingleItem().Reason.Code.ShouldBe("too-many-items");
     }
 
     [Fact]
