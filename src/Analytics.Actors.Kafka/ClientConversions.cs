@@ -15,9 +15,10 @@ internal static class ClientConversions
     public static CorePartition ToCore(this TopicPartition partition) => new(partition.Topic, partition.Partition.Value);
 
     /// <summary>Creates a consumer of raw bytes that sends its log and errors to the logger.</summary>
-    /// <param name="assigned">Receives the number of partitions that the consumer's group has added to its assignment.</param>
+    /// <param name="assigned">Receives the partitions that the consumer's group has added to its assignment, and returns their start offsets.</param>
     public static IConsumer<byte[]?, byte[]?> NewConsumer(
-        Dictionary<string, string> configuration, BrokerTokens? tokens, ClientLogger logger, Action<int>? assigned = null)
+        Dictionary<string, string> configuration, BrokerTokens? tokens, ClientLogger logger,
+        Func<List<TopicPartition>, IEnumerable<TopicPartitionOffset>>? assigned = null)
     {
         KafkaNative.Initialize();
         var builder = new ConsumerBuilder<byte[]?, byte[]?>(configuration)
@@ -26,7 +27,7 @@ internal static class ClientConversions
             .SetLogHandler((_, message) => logger.Native(message))
             // A fatal error also ends the poll loop. Other errors report unreachable brokers, and the client retries.
             .SetErrorHandler((_, error) => logger.Warning(error.Reason));
-        if (assigned is not null) builder.SetPartitionsAssignedHandler((_, partitions) => assigned(partitions.Count));
+        if (assigned is not null) builder.SetPartitionsAssignedHandler((_, partitions) => assigned(partitions));
         var consumer = builder.Build();
         BrokerSockets.Install(consumer.Handle);
         tokens?.Attach(consumer.Handle, logger);

@@ -170,6 +170,8 @@ internal sealed record KafkaClientOptions
             Consumer);
         config["client.id"] = $"{ClientId}-{role}";
         config["group.id"] = group;
+        // Several clients with one instance id would fence each other.
+        config.Remove("group.instance.id");
         config["enable.auto.commit"] = "false";
         config["enable.auto.offset.store"] = "false";
         config["auto.offset.reset"] = "error";
@@ -187,7 +189,9 @@ internal sealed record KafkaClientOptions
     internal Dictionary<string, string> ForReader(string role, string group)
     {
         var config = ForConsumer(role, group);
-        config.Remove("group.instance.id");
+        // librdkafka checks these options against each other, also in a client that never uses them.
+        config.Remove("max.poll.interval.ms");
+        config.Remove("session.timeout.ms");
         return config;
     }
 
@@ -195,7 +199,7 @@ internal sealed record KafkaClientOptions
     internal Dictionary<string, string> ForGroupMember(string role, string group)
     {
         // The queue of a slow application stays full, so it is small and checked rarely.
-        var config = (this with { ConsumerQueueKilobytesMax = 4 * 1024 }).ForReader(role, group);
+        var config = (this with { ConsumerQueueKilobytesMax = 4 * 1024 }).ForConsumer(role, group);
         config["fetch.queue.backoff.ms"] = "20";
         config["auto.offset.reset"] = "earliest";
         config["isolation.level"] = "read_committed";

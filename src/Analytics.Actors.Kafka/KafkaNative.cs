@@ -307,6 +307,12 @@ internal static unsafe partial class KafkaNative
     internal static partial void rd_kafka_topic_partition_list_destroy(PartitionList* list);
 
     [LibraryImport(LibraryName)]
+    internal static partial void rd_kafka_topic_partition_set_leader_epoch(PartitionEntry* entry, int leaderEpoch);
+
+    [LibraryImport(LibraryName)]
+    internal static partial int rd_kafka_offsets_store(IntPtr client, PartitionList* offsets);
+
+    [LibraryImport(LibraryName)]
     internal static partial int rd_kafka_commit_queue(IntPtr client, PartitionList* offsets, IntPtr queue, IntPtr callback, IntPtr opaque);
 
     [LibraryImport(LibraryName)]

@@ -6,7 +6,7 @@ using TopicPartition = Analytics.Actors.Core.TopicPartition;
 namespace Analytics.Actors.Kafka;
 
 /// <summary>
-/// Commits and reads a group's offsets together with a metadata string, which Confluent.Kafka does not support. The group is never joined.
+/// Commits and reads a group's offsets together with a metadata string, which Confluent.Kafka does not support.
 /// </summary>
 internal static unsafe class OffsetMetadata
 {
@@ -17,18 +17,7 @@ internal static unsafe class OffsetMetadata
         var queue = rd_kafka_queue_new(client);
         try
         {
-            var bytes = Encoding.UTF8.GetBytes(note);
-            foreach (var position in positions)
-            {
-                var added = rd_kafka_topic_partition_list_add(offsets, position.Partition.Topic, position.Partition.Partition);
-                added->Offset = position.Next;
-                if (bytes.Length == 0) continue;
-                // The list frees this memory.
-                added->Note = rd_kafka_mem_malloc(client, (nuint)bytes.Length);
-                added->NoteSize = (nuint)bytes.Length;
-                bytes.CopyTo(new Span<byte>((void*)added->Note, bytes.Length));
-            }
-
+            foreach (var position in positions) Add(client, offsets, position, note);
             Require((ErrorCode)rd_kafka_commit_queue(client, offsets, queue, IntPtr.Zero, IntPtr.Zero));
             var response = rd_kafka_queue_poll(queue, (int)limit.TotalMilliseconds);
             if (response == IntPtr.Zero) throw new KafkaException(ErrorCode.Local_TimedOut);
@@ -39,6 +28,21 @@ internal static unsafe class OffsetMetadata
         finally
         {
             rd_kafka_queue_destroy(queue);
+            rd_kafka_topic_partition_list_destroy(offsets);
+        }
+    }
+
+    /// <summary>Stores the offset of an assigned partition for the next automatic commit. A partition that is no longer assigned is ignored.</summary>
+    public static void Store(IntPtr client, PartitionOffset position, int? leaderEpoch, string note)
+    {
+        var offsets = rd_kafka_topic_partition_list_new(1);
+        try
+        {
+            rd_kafka_topic_partition_set_leader_epoch(Add(client, offsets, position, note), leaderEpoch ?? -1);
+            _ = rd_kafka_offsets_store(client, offsets);
+        }
+        finally
+        {
             rd_kafka_topic_partition_list_destroy(offsets);
         }
     }
@@ -66,6 +70,19 @@ internal static unsafe class OffsetMetadata
         {
             rd_kafka_topic_partition_list_destroy(offsets);
         }
+    }
+
+    private static PartitionEntry* Add(IntPtr client, PartitionList* offsets, PartitionOffset position, string note)
+    {
+        var added = rd_kafka_topic_partition_list_add(offsets, position.Partition.Topic, position.Partition.Partition);
+        added->Offset = position.Next;
+        var size = Encoding.UTF8.GetByteCount(note);
+        if (size == 0) return added;
+        // The list frees this memory.
+        added->Note = rd_kafka_mem_malloc(client, (nuint)size);
+        added->NoteSize = (nuint)size;
+        Encoding.UTF8.GetBytes(note, new Span<byte>((void*)added->Note, size));
+        return added;
     }
 
     private static void Require(ErrorCode code)

@@ -258,8 +258,7 @@ internal sealed class PositionLookup : IDisposable
         }
 
         return (await DescribeAsync(topics).ConfigureAwait(false)).Where(topic => !topic.Error.IsError)
-            .ToDictionary(topic => topic.Name, topic => topic.TopicId?.ToString() is { } id && id.Any(character => character is not ('A' or '=')) ? id : "",
-                StringComparer.Ordinal);
+            .ToDictionary(topic => topic.Name, TopicDescriptions.IdOf, StringComparer.Ordinal);
     }
 
     /// <summary>Returns which of these unlisted topics do not exist. An unlisted topic may instead be hidden from this user by ACLs.</summary>

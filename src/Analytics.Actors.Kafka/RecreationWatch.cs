@@ -25,16 +25,21 @@ internal sealed class RecreationWatch
     /// <summary>Returns the next topic that was re-created since it was first read. Each re-creation is reported once.</summary>
     public bool TryTake([System.Diagnostics.CodeAnalysis.NotNullWhen(true)] out string? topic) => recreated.TryDequeue(out topic);
 
+    /// <summary>Records the id of a topic. The first id belongs to the incarnation whose position has been or will be looked up.</summary>
+    /// <param name="id">The id in Base64 without padding, as librdkafka logs it.</param>
+    public void Observe(string topic, string id)
+    {
+        if (ids.GetOrAdd(topic, id) == id) return;
+        ids[topic] = id;
+        recreated.Enqueue(topic);
+    }
+
     private void Inspect(string message)
     {
         var change = message.IndexOf(Change, StringComparison.Ordinal);
         var to = change < 0 ? -1 : message.IndexOf(To, change + Change.Length, StringComparison.Ordinal);
         var topic = change < 0 ? -1 : message.LastIndexOf(Topic, change, StringComparison.Ordinal);
         if (to < 0 || topic < 0) return;
-        var name = message[(topic + Topic.Length)..change];
-        var id = message[(to + To.Length)..].TrimEnd();
-        // The first id belongs to the incarnation whose position has been or will be looked up.
-        if (ids.TryGetValue(name, out var known) && known != id) recreated.Enqueue(name);
-        ids[name] = id;
+        Observe(message[(topic + Topic.Length)..change], message[(to + To.Length)..].TrimEnd());
     }
 }

@@ -1,53 +1,46 @@
 using System.Collections.Concurrent;
-using Analytics.Actors.Kafka.Identity;
 using Confluent.Kafka;
 using CorePartition = Analytics.Actors.Core.TopicPartition;
 
 namespace Analytics.Actors.Kafka.Groups;
 
 /// <summary>
-/// A member of a consumer group that delivers one record per request. A request marks the previous record as done, and the client commits the done
-/// records in the background. The member polls only during a request, so a rebalance never takes away a record that the caller is processing.
+/// A reader in a consumer group that delivers one record per request. A request marks the previous record as done, and the client commits the done
+/// records in the background. The reader polls only during a request, so a rebalance never takes away a record that the caller is processing.
+/// After most errors, librdkafka leaves partitions unread or continues at a wrong offset, so the reader replaces its client.
 /// </summary>
 internal sealed class GroupConsumer : IAsyncDisposable
 {
     private const string Role = "uploads";
-
-    private static readonly TimeSpan PollTimeout = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan VerifyPause = TimeSpan.FromMilliseconds(100), ReplacementPause = TimeSpan.FromSeconds(1);
 
     // Without brokers, the last commit waits for the whole session timeout.
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(5);
 
     private readonly BlockingCollection<Request> requests = [];
     private readonly HashSet<string> topics = [];
-    private readonly IConsumer<byte[]?, byte[]?> consumer;
-    private readonly IntPtr nativeClient;
+    private readonly Func<GroupMember> newMember;
     private readonly ClientLogger logger;
-    private readonly ClusterWatch? cluster;
     private readonly string group;
     private readonly Func<string> topic;
     private readonly Task running;
+    private GroupMember member;
     private ConsumeResult<byte[]?, byte[]?>? delivered;
 
-    /// <param name="topic">Returns the topic to read. If the topic changes, the member reads the earlier ones too.</param>
+    /// <param name="topic">Returns the topic to read. If the topic changes, the reader reads the earlier ones too.</param>
     public GroupConsumer(KafkaClientOptions options, string group, Func<string> topic, ClientLog? log)
     {
         this.group = group;
         this.topic = topic;
         logger = new ClientLogger(Role, log);
-        var configuration = options.ForGroupMember(Role, group);
-        cluster = ClusterWatch.For(options.Cluster, configuration, logger);
-        // With a handler, the client changes its assignment during a poll, and not in the background.
-        consumer = ClientConversions.NewConsumer(
-            configuration, options.Tokens, logger,
-            assigned: added => logger.Information($"The reader of group {group} has received {added} more partitions."));
-        nativeClient = KafkaNative.ClientOf(consumer.Handle).DangerousGetHandle();
+        newMember = () => new GroupMember(options, group, new ClientLogger(Role, log));
+        member = newMember();
         running = Task.Factory.StartNew(Run, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
     }
 
     /// <summary>Marks the previous record as done, even if the token is canceled, and waits for the next record.</summary>
-    /// <remarks>Dispose the member after any exception, because the request may have taken a record without delivering it.</remarks>
-    /// <exception cref="InvalidOperationException">The brokers refuse the member or are not those of the store, or it cannot read a record.</exception>
+    /// <remarks>Dispose the reader after any exception, because the request may have taken a record without delivering it.</remarks>
+    /// <exception cref="InvalidOperationException">The brokers refuse the reader or are not those of the store, or it cannot read a record.</exception>
     public Task<GroupRecord> NextAsync(CancellationToken cancellation)
     {
         var request = new Request(new TaskCompletionSource<GroupRecord>(TaskCreationOptions.RunContinuationsAsynchronously), cancellation);
@@ -67,14 +60,19 @@ internal sealed class GroupConsumer : IAsyncDisposable
         is ErrorCode.UnknownTopicOrPart or ErrorCode.Local_UnknownTopic or ErrorCode.Local_UnknownPartition or ErrorCode.UnknownTopicId
         or ErrorCode.LeaderNotAvailable or ErrorCode.Local_MaxPollExceeded;
 
+    // A new client would get these errors again.
+    private static bool IsPermanent(Error error) => AclErrors.IsDenial(error.Code) || error.Code
+        is ErrorCode.InvalidGroupId or ErrorCode.InvalidSessionTimeout or ErrorCode.InconsistentGroupProtocol or ErrorCode.TopicException
+        or ErrorCode.Local_InvalidArg or ErrorCode.Local_BadCompression or ErrorCode.Local_NotImplemented;
+
     private void Run()
     {
-        using var client = consumer;
         foreach (var (next, cancellation) in requests.GetConsumingEnumerable())
         {
             try
             {
-                MarkDone();
+                if (delivered is not null) member.MarkDone(delivered);
+                delivered = null;
                 var record = Poll(cancellation);
                 VerifyBrokers(cancellation);
                 delivered = record;
@@ -89,22 +87,7 @@ internal sealed class GroupConsumer : IAsyncDisposable
                 next.SetException(failure is KafkaException refused ? Describe(refused) : failure);
             }
         }
-
-        client.Close();
-    }
-
-    private void MarkDone()
-    {
-        try
-        {
-            if (delivered is not null) consumer.StoreOffset(delivered);
-        }
-        catch (KafkaException lost) when (lost.Error.Code == ErrorCode.Local_State)
-        {
-            // The group has removed this member, and the partition's next reader repeats the record.
-        }
-
-        delivered = null;
+        member.Dispose();
     }
 
     private ConsumeResult<byte[]?, byte[]?> Poll(CancellationToken cancellation)
@@ -113,33 +96,49 @@ internal sealed class GroupConsumer : IAsyncDisposable
         {
             cancellation.ThrowIfCancellationRequested();
             ThrowIfOnOtherBrokers();
-            if (topics.Add(topic())) consumer.Subscribe(topics);
+            if (topics.Add(topic())) member.Subscribe(topics);
             try
             {
-                if (consumer.Consume(PollTimeout) is { } record) return record;
+                if (member.Poll() is { } record) return record;
             }
             catch (ConsumeException failed) when (IsTemporary(failed.Error))
             {
                 logger.Warning($"The reader of group {group} continues after an error: {failed.Error.Reason}");
             }
+            catch (KafkaException failed) when (!IsPermanent(failed.Error))
+            {
+                ThrowIfOnOtherBrokers();
+                logger.Warning($"The reader of group {group} joins it again after an error: {failed.Error.Reason}");
+                cancellation.WaitHandle.WaitOne(ReplacementPause);
+                cancellation.ThrowIfCancellationRequested();
+                ReplaceMember();
+            }
         }
+    }
+
+    private void ReplaceMember()
+    {
+        var failed = member;
+        member = newMember();
+        failed.Dispose();
+        member.Subscribe(topics);
     }
 
     // A check that fails without naming another cluster is repeated, because the metadata may only be late.
     private void VerifyBrokers(CancellationToken cancellation)
     {
-        while (cluster?.Verify(nativeClient) is { } doubt)
+        while (member.VerifyBrokers() is { } doubt)
         {
             ThrowIfOnOtherBrokers();
             logger.Warning($"The reader of group {group} waits. {doubt}");
-            cancellation.WaitHandle.WaitOne(PollTimeout);
+            cancellation.WaitHandle.WaitOne(VerifyPause);
             cancellation.ThrowIfCancellationRequested();
         }
     }
 
     private void ThrowIfOnOtherBrokers()
     {
-        if (cluster?.KnownRefusal(nativeClient) is { } refusal)
+        if (member.Refusal is { } refusal)
             throw new InvalidOperationException($"Cannot read {topic()} in group {group}: {refusal} Restore the brokers' address, and restart the node.");
     }
 

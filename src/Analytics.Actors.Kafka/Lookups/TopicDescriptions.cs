@@ -24,7 +24,7 @@ internal static unsafe class TopicDescriptions
             try
             {
                 client.DangerousAddRef(ref isHeld);
-                return Read(client.DangerousGetHandle(), [.. topics], (int)timeout.TotalMilliseconds, withOperations);
+                return Read(client.DangerousGetHandle(), [.. topics], timeout, withOperations);
             }
             finally
             {
@@ -32,8 +32,13 @@ internal static unsafe class TopicDescriptions
             }
         });
 
-    private static List<TopicDescription> Read(IntPtr client, string[] topics, int timeoutMs, bool withOperations)
+    /// <summary>Returns the id of a topic in Base64, or an empty string if the brokers have no topic ids.</summary>
+    public static string IdOf(TopicDescription topic) => topic.TopicId?.ToString() is { } id && id.Any(character => character is not ('A' or '=')) ? id : "";
+
+    /// <inheritdoc cref="ReadAsync"/>
+    public static List<TopicDescription> Read(IntPtr client, string[] topics, TimeSpan timeout, bool withOperations)
     {
+        var timeoutMs = (int)timeout.TotalMilliseconds;
         var names = rd_kafka_TopicCollection_of_topic_names(topics, (nuint)topics.Length);
         var options = rd_kafka_AdminOptions_new(client, AnyOperation);
         var queue = rd_kafka_queue_new(client);

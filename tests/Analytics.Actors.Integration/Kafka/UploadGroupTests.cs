@@ -1,5 +1,6 @@
 using System.Text;
 using Analytics.Actors.Integration.Support;
+using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Embedding;
 using Analytics.Actors.Tests;
 using Confluent.Kafka;
@@ -56,6 +57,33 @@ public sealed class UploadGroupTests(SharedKafka kafka) : IDisposable
 
         async Task<List<T>> TakeAsync<T>(int count) => await client.ReadUploadsAsync<Value<T>>(Module, "resume", timeout.Token).Take(count)
             .Select(upload => upload.Stations.Single().Result.Load).ToListAsync();
+    }
+
+    [RealKafkaFact]
+    public async Task A_re_created_topic_is_read_from_its_start_also_if_an_old_offset_was_committed_to_it()
+    {
+        using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
+        await using var application = await StartAsync(admin);
+        using var lookup = new PositionLookup(new KafkaClientOptions { BootstrapServers = kafka.Server.Bootstrap }, "stale", timeout: Waiting.Timeout);
+        var oldId = (await lookup.TopicIdsAsync([Output]))[Output].TrimEnd('=');
+        await WriteAsync(["1", "2"]);
+        List<int> loads = [];
+        await foreach (var load in Read("running").Take(7))
+        {
+            loads.Add(load);
+            if (load != 2) continue;
+            await admin.DeleteAsync(Output);
+            await admin.CreateAsync(Output, 1);
+            await WriteAsync(["3", "4", "5", "6", "7"]);
+        }
+        loads.ShouldBe([1, 2, 3, 4, 5, 6, 7]);
+        (await Read("running").FirstAsync()).ShouldBe(7);
+
+        await lookup.CommitAsync([new PartitionOffset(new Core.TopicPartition(Output, 0), 2)], $"topic id {oldId}");
+        (await Read("stale").FirstAsync()).ShouldBe(3);
+
+        IAsyncEnumerable<int> Read(string group) =>
+            application.Client.ReadUploadsAsync<Value<int>>(Module, group, timeout.Token).Select(upload => upload.Stations.Single().Result.Load);
     }
 
     [RealKafkaFact]

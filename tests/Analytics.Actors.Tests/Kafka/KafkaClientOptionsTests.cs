@@ -49,7 +49,6 @@ public class KafkaClientOptionsTests
         consumer.ShouldContainKeyAndValue("security.protocol", "SSL");
         consumer.ShouldContainKeyAndValue("reconnect.backoff.ms", "7");
         consumer.ShouldContainKeyAndValue("heartbeat.interval.ms", "300");
-        consumer.ShouldContainKeyAndValue("group.instance.id", "node-1");
         consumer.ShouldContainKeyAndValue("group.id", "group");
         consumer.ShouldContainKeyAndValue("auto.offset.reset", "error");
         consumer.ShouldContainKeyAndValue("enable.auto.commit", "false");
@@ -65,6 +64,16 @@ public class KafkaClientOptionsTests
         producer.ShouldContainKeyAndValue("message.timeout.ms", "0");
         producer.ShouldContainKeyAndValue("message.max.bytes", "16777216");
         producer.ShouldNotContainKey("heartbeat.interval.ms");
+    }
+
+    [Fact]
+    public void A_short_poll_interval_is_valid_for_every_consumer()
+    {
+        var options = With("consumer", "max.poll.interval.ms", "10000");
+
+        options.ForGroupMember("uploads", "group").ShouldContainKeyAndValue("max.poll.interval.ms", "10000");
+        foreach (var configuration in new[] { options.ForGroupMember("uploads", "group"), options.ForReader("data", "group") })
+            Should.NotThrow(() => ClientConversions.NewConsumer(configuration, null, new ClientLogger("test", null)).Dispose());
     }
 
     [Fact]

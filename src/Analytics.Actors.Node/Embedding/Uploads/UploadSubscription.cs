@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
-using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Routing;
+using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Groups;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.LogEvents;
@@ -12,8 +12,7 @@ namespace Analytics.Actors.Node.Embedding.Uploads;
 /// <summary>Reads the output topic of a module as one member of a consumer group, and drops the records that a node has sent again.</summary>
 internal sealed class UploadSubscription(NodeHost node, ModuleConfiguration module, string group)
 {
-    // Each writer's first copies are in the order of their sequence numbers.
-    private readonly Dictionary<(string Topic, string Store, ShardId Shard, int Partition), long> highest = [];
+    private readonly RepeatFilter repeats = new();
     private bool hasSkipped;
 
     public void Warn(string problem) => node.Context.Logger.ClientWarning($"Reading the uploads of module {module.Name} in group {group}: {problem}");
@@ -31,7 +30,7 @@ internal sealed class UploadSubscription(NodeHost node, ModuleConfiguration modu
         {
             var record = await consumer.NextAsync(cancellation).ConfigureAwait(false);
             var rowHeader = record.HeaderOf(Header.Row);
-            if (IsRepeat(record) || rowHeader == Header.DeletedRow) continue;
+            if (!repeats.TryAdd(record.Partition.Topic, record.HeaderOf(Header.Origin)) || rowHeader == Header.DeletedRow) continue;
             if (rowHeader is not null) record = record with { Value = ResultRows.ToSingle(record.Value, rowHeader).ToArray() };
             if (bind(record) is { } upload) yield return upload;
             else ReportSkipped(record);
@@ -40,15 +39,6 @@ internal sealed class UploadSubscription(NodeHost node, ModuleConfiguration modu
 
     // A new pipeline version can give the module another output topic, or remove the module.
     private string CurrentTopic() => (node.Pipeline.Modules.GetValueOrDefault(module.Name) ?? module).OutputTopic;
-
-    private bool IsRepeat(GroupRecord record)
-    {
-        if (!Origin.TryParse(record.HeaderOf(Header.Origin), out var origin)) return false;
-        var writer = (record.Partition.Topic, origin.Store, origin.Shard, origin.Partition);
-        if (highest.TryGetValue(writer, out var seen) && origin.Sequence <= seen) return true;
-        highest[writer] = origin.Sequence;
-        return false;
-    }
 
     private void ReportSkipped(GroupRecord record)
     {
