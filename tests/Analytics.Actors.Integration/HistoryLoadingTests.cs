@@ -7,7 +7,6 @@ namespace Analytics.Actors.Integration;
 public class HistoryLoadingTests
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);
-    private static readonly string[] Assemblies = ["/Akka.Persistence.Sql.dll", "/linq2db.dll", "/LanguageExt.Core.dll"];
 
     [Fact]
     [Trait(Tier.Trait, Tier.Gate)]
@@ -18,13 +17,11 @@ public class HistoryLoadingTests
         (await processes.GetAsync("health")).TryGetProperty("history", out _).ShouldBeFalse();
         await SendAsync(processes);
         await Wait.UntilAsync(() => processes.Reader.CountOf(NodeProcesses.Load) > 0, Limit, () => $"an upload arrives; the node {processes.Node.State()}");
-        Loaded(processes).ShouldBeEmpty();
         Directory.GetFiles(folder, "*history*").ShouldBeEmpty();
         HasConsumer(processes).ShouldBeFalse();
 
         await AddHistoryAsync(processes);
-        await Wait.UntilAsync(() => Loaded(processes).Count == Assemblies.Length, Limit, () => $"the journal is loaded; the node {processes.Node.State()}");
-        HasConsumer(processes).ShouldBeTrue();
+        await Wait.UntilAsync(() => HasConsumer(processes), Limit, () => $"the feed runs; the node {processes.Node.State()}");
         Directory.GetFiles(folder, "*history*").ShouldNotBeEmpty();
         (await processes.StopNodeAsync()).ShouldBe(0);
     }
@@ -53,12 +50,6 @@ public class HistoryLoadingTests
         using var apply = AnalyticsProcess.Start(
             Path.GetDirectoryName(processes.Database)!, "config", "apply", "pipeline.json", "--address", processes.Address);
         (await apply.ExitAsync(Limit)).ShouldBe(0, apply.State());
-    }
-
-    private static List<string> Loaded(NodeProcesses processes)
-    {
-        var mapped = File.ReadAllText($"/proc/{processes.Node.Id}/maps");
-        return [.. Assemblies.Where(assembly => mapped.Contains(assembly, StringComparison.Ordinal))];
     }
 
     private static bool HasConsumer(NodeProcesses processes) => Directory.GetDirectories($"/proc/{processes.Node.Id}/task").Any(thread =>

@@ -29,7 +29,7 @@ internal sealed record HistoryQuery(string Station, string? Module, long? SinceM
 /// <param name="HasOlder">True if the limit on the number or the size of results has cut off older results.</param>
 internal sealed record HistoryPage(IReadOnlyList<HistoryEntry> Entries, bool HasOlder);
 
-/// <summary>The exception that is thrown when the journal or a station's history actor does not respond.</summary>
+/// <summary>The exception that is thrown when the journal cannot be used.</summary>
 internal sealed class HistoryUnavailableException(string message, Exception? cause = null) : Exception(message, cause);
 
 /// <summary>Access to the past results of all stations of the cluster.</summary>

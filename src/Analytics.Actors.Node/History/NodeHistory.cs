@@ -6,16 +6,13 @@ using Analytics.Actors.Node.Membership;
 namespace Analytics.Actors.Node.History;
 
 /// <summary>
-/// The result history on one node. It creates nothing until the pipeline has a module with <c>history</c>. It then starts the history's
-/// actors in the background, once in each actor system of the node, and runs the feed while this node is the feeder.
+/// The result history on one node. It creates nothing until the pipeline has a module with <c>history</c>. It then joins the election
+/// of the feeder, once in each actor system of the node, and runs the feed while this node is the feeder.
 /// </summary>
 internal sealed class NodeHistory : IResultHistory, IClusterExtension
 {
-    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(10);
-
     private readonly Lock gate = new();
     private readonly HistoryContext context;
-    private TaskCompletionSource<HistoryRegion> available = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Incarnation? current;
     private CancellationTokenSource? feeding;
     private Task feed = Task.CompletedTask;
@@ -40,13 +37,11 @@ internal sealed class NodeHistory : IResultHistory, IClusterExtension
         {
             // The loop of a terminated system may call once more after the node has rejoined.
             if (isStopped || system.WhenTerminated.IsCompleted) return;
-            if (IsEnabled && (current?.System != system || current.HasFailed))
+            if (IsEnabled && context.Options.Roles.Shard && current?.System != system)
             {
-                if (available.Task.IsCompleted) available = new(TaskCreationOptions.RunContinuationsAsynchronously);
-                var starting = current = new Incarnation(system);
-                _ = Task.Run(() => StartAsync(starting));
+                var incarnation = current = new Incarnation(system);
+                FeederElection.Join(system, isFeeder => SetFeeder(incarnation, isFeeder));
             }
-
             UpdateFeed();
         }
     }
@@ -61,24 +56,10 @@ internal sealed class NodeHistory : IResultHistory, IClusterExtension
     {
         var atMs = context.Time.GetUtcNow().ToUnixTimeMilliseconds();
         await PrepareAsync(cancellation).ConfigureAwait(false);
-        Task<HistoryRegion> region;
-        lock (gate) region = available.Task;
-        var timeout = context.MinTimeout > StartTimeout ? context.MinTimeout : StartTimeout;
-        try
-        {
-            await (await region.WaitAsync(timeout, cancellation).ConfigureAwait(false)).ForgetAsync(station, atMs, cancellation)
-                .ConfigureAwait(false);
-        }
-        catch (TimeoutException late)
-        {
-            throw new HistoryUnavailableException(
-                "The result history has not started on this node. Try again when the node is a cluster member.", late);
-        }
+        await Journal.History.Writer.ForgetAsync(station, atMs, cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>
-    /// Stops the feed and this node's history actors without waiting for the journal. The task completes when the clients are closed.
-    /// </summary>
+    /// <summary>Stops the feed without waiting for the journal. The task completes when the clients are closed.</summary>
     public async Task StopAsync()
     {
         Task ending;
@@ -86,7 +67,6 @@ internal sealed class NodeHistory : IResultHistory, IClusterExtension
         {
             isStopped = true;
             UpdateFeed();
-            current?.StopRegion();
             ending = feed;
         }
 
@@ -108,36 +88,6 @@ internal sealed class NodeHistory : IResultHistory, IClusterExtension
     {
         if (!isPrepared) await Journal.History.PrepareAsync(cancellation).ConfigureAwait(false);
         isPrepared = true;
-    }
-
-    private async Task StartAsync(Incarnation incarnation)
-    {
-        try
-        {
-            var hasShards = context.Options.Roles.Shard;
-            var region = await HistoryActors.StartRegionAsync(incarnation.System, Journal.History, hasShards).ConfigureAwait(false);
-            context.Status.Succeeded(HistoryOperation.Start);
-            lock (gate)
-            {
-                incarnation.Region = region;
-                if (isStopped) incarnation.StopRegion();
-                if (isStopped || current != incarnation) return;
-                available.TrySetResult(new HistoryRegion(region, context.MinTimeout));
-            }
-
-            if (hasShards) HistoryActors.StartFeederElection(incarnation.System, isFeeder => SetFeeder(incarnation, isFeeder));
-        }
-        catch (Exception failure)
-        {
-            lock (gate)
-            {
-                incarnation.HasFailed = true;
-                if (isStopped || current != incarnation) return;
-            }
-
-            context.Status.Failed(
-                HistoryOperation.Start, $"The result history cannot start its actors; retrying. Cause: {failure.Message}");
-        }
     }
 
     private void SetFeeder(Incarnation incarnation, bool isFeeder)
@@ -163,7 +113,7 @@ internal sealed class NodeHistory : IResultHistory, IClusterExtension
 
         var previous = feed;
         var token = (feeding = new CancellationTokenSource()).Token;
-        var next = new HistoryFeed(context, Journal.Database, Journal.History, new HistoryRegion(current!.Region!), current.System);
+        var next = new HistoryFeed(context, Journal.Database, Journal.History, current!.System);
         feed = Task.Run(async () =>
         {
             await previous.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -173,19 +123,15 @@ internal sealed class NodeHistory : IResultHistory, IClusterExtension
 
     private sealed record OpenJournal(JournalDatabase Database, HistoryJournal History);
 
-    /// <summary>The history's actors in one actor system.</summary>
+    /// <summary>The election in one actor system.</summary>
     private sealed class Incarnation(ActorSystem system)
     {
         public ActorSystem System => system;
-        public IActorRef? Region { get; set; }
-        public bool IsFeeder { get; set; }
-        public bool HasFailed { get; set; }
 
-        // A graceful hand-off would wait for the journal, and the node's own shards would wait for that hand-off.
-        public void StopRegion() => Region?.Tell(PoisonPill.Instance, ActorRefs.NoSender);
+        public bool IsFeeder { get; set; }
     }
 
-    /// <summary>The retention by module. Every request reads it, so it is built once per pipeline.</summary>
+    /// <summary>The retention by module. Every write and query reads it, so it is built once per pipeline.</summary>
     private sealed class RetentionCache(HistoryContext context)
     {
         private volatile Tuple<object, IReadOnlyDictionary<string, long>>? known;

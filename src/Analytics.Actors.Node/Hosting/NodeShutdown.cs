@@ -8,7 +8,7 @@ internal static class NodeShutdown
     public static async Task<IReadOnlyList<string>> RunAsync(NodeContext context, NodeConnections connections, RunningNode? running, StopDeadline deadline)
     {
         List<string> unfinished = [];
-        // First, so that leaving the cluster does not wait for the history's actors. The next feeder reads again what they have not stored.
+        // First, so that leaving the cluster does not wait for the journal. The next feeder reads again what this node has not stored.
         var historyStopped = running?.History.StopAsync();
         if (running is not null)
         {

@@ -1,6 +1,5 @@
 using System.IO.Compression;
 using System.Text.Json.Nodes;
-using Akka.Actor;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Node.History;
@@ -66,18 +65,8 @@ public sealed partial class ReleasedStoreTests
             .ToList();
         node.Close();
 
-        var system = TestActorSystem.Create("released", "akka.loglevel = ERROR");
-        try
-        {
-            journal.Install(system);
-            var station = system.ActorOf(journal.EntityProps(HistoryExtractor.EntityOf("M1")));
-            (await station.Ask(new StoreResults("M1", [.. repeated, .. added]), Waiting.Timeout)).ShouldBe(new HistoryDone(6 - ReadingsIn(name)));
-            (await HistoryReadingsAsync(journal)).ShouldBe([1, 2, 3, 4, 5, 6]);
-        }
-        finally
-        {
-            await system.Terminate();
-        }
+        (await journal.Writer.StoreAsync([.. repeated, .. added], CancellationToken.None)).ShouldBe(6 - ReadingsIn(name));
+        (await HistoryReadingsAsync(journal)).ShouldBe([1, 2, 3, 4, 5, 6]);
     }
 
     // The clock stands at the end of the release's run, so that no result expires.

@@ -1,12 +1,13 @@
 using Akka.Actor;
 using Akka.Streams;
 using Akka.Streams.Dsl;
+using Analytics.Actors.Node.History.Journal;
 using Positions = System.Collections.Generic.Dictionary<Analytics.Actors.Core.TopicPartition, Analytics.Actors.Node.History.Feed.FeedPosition>;
 
 namespace Analytics.Actors.Node.History.Feed;
 
 /// <summary>
-/// One run of the stream from the output topics to the history actors. It stores one group of records at a time, and commits their offsets
+/// One run of the stream from the output topics to the journal. It stores one group of records at a time, and commits their offsets
 /// afterwards. After the first failure it stores and commits nothing more, so no offset passes a result that is not durable.
 /// </summary>
 internal sealed class FeedStream : IAsyncDisposable
@@ -20,17 +21,17 @@ internal sealed class FeedStream : IAsyncDisposable
     private readonly CancellationTokenSource stopping;
     private readonly CancellationToken token;
     private readonly HistoryContext context;
-    private readonly HistoryRegion region;
+    private readonly JournalWriter writer;
     private readonly FeedOffsets offsets;
 
     /// <param name="reader">The stream owns the reader.</param>
     public FeedStream(
-        HistoryContext context, OutputReader reader, HistoryRegion region, FeedOffsets offsets, ActorSystem system,
+        HistoryContext context, OutputReader reader, JournalWriter writer, FeedOffsets offsets, ActorSystem system,
         CancellationToken cancellation)
     {
         this.context = context;
         Reader = reader;
-        this.region = region;
+        this.writer = writer;
         this.offsets = offsets;
         stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         token = stopping.Token;
@@ -94,7 +95,7 @@ internal sealed class FeedStream : IAsyncDisposable
             context.Status.Storing(runs[index].Partition, runs[index].After.Next, runs[index].OldestMs);
         var modules = context.Modules.Select(module => module.Name).ToHashSet(StringComparer.Ordinal);
         var results = runs.SelectMany(run => run.Results).Where(result => modules.Contains(result.Module)).ToList();
-        await region.StoreAsync(results, token).ConfigureAwait(false);
+        await writer.StoreAsync(results, token).ConfigureAwait(false);
         foreach (var (module, count) in results.CountBy(result => result.Module)) context.Status.Metrics.Stored(module, count);
         Positions positions = [];
         foreach (var run in runs) positions[run.Partition] = run.After;

@@ -11,7 +11,7 @@ namespace Analytics.Actors.Node.History.Feed;
 /// The work of the one node that feeds the history. It follows the partitions of the output topics, restarts the stream from the committed offsets
 /// after a failure, and runs the retention sweep. It has its own Kafka clients and database connections, so processing never waits for it.
 /// </summary>
-internal sealed class HistoryFeed(HistoryContext context, JournalDatabase database, HistoryJournal journal, HistoryRegion region, ActorSystem system)
+internal sealed class HistoryFeed(HistoryContext context, JournalDatabase database, HistoryJournal journal, ActorSystem system)
 {
     private const string Unaffected = "Results are still uploaded, and the history catches up from Kafka afterwards.";
 
@@ -74,7 +74,7 @@ internal sealed class HistoryFeed(HistoryContext context, JournalDatabase databa
         {
             await journal.PrepareAsync(cancellation).WaitAsync(cancellation).ConfigureAwait(false);
             var stored = await offsets.LoadAsync(cancellation).WaitAsync(cancellation).ConfigureAwait(false);
-            stream = new FeedStream(context, new OutputReader(context, lookup, stored), region, offsets, system, cancellation);
+            stream = new FeedStream(context, new OutputReader(context, lookup, stored), journal.Writer, offsets, system, cancellation);
         }
 
         await stream.Reader.AssignAsync(partitions).ConfigureAwait(false);

@@ -27,7 +27,15 @@ internal static class EventTags
     // Akka.Persistence.Sql declares 100 characters for the column.
     private const int ModuleLengthMax = 64;
 
-    /// <summary>Returns the tag without the outer separators, which the journal adds. The inner separator makes the module a tag for queries.</summary>
+    // Akka.Persistence.Sql declares 255 characters for a persistence id.
+    private const int StationLengthMax = 200;
+
+    /// <summary>A station id is hashed if it is too long, or if it contains the null character, which PostgreSQL cannot store in text.</summary>
+    public static string PersistenceIdOf(string station) => station.Length <= StationLengthMax && !station.Contains('\0')
+        ? $"station-{station}"
+        : $"station#{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(station)))}";
+
+    /// <summary>Returns the tag without its outer separators. The inner separator makes the module a tag for queries.</summary>
     public static string Of(string module, long timeMs, string? span = null) =>
         span is null ? From(module, timeMs)[1..] : $"{From(module, timeMs)[1..]}={SpanHash(module, span)}";
 

@@ -1,10 +1,7 @@
-using Akka.Actor;
-using Akka.Configuration;
-
 namespace Analytics.Actors.Node.History.Journal;
 
 /// <summary>
-/// The result history in one database: the actors that write it, queries, and retention. A query reads the database directly, so it works
+/// The result history in one database: its writer, queries, and retention. A query reads the database directly, so it works
 /// on every node and its result need not fit into a message between nodes. The asynchronous methods throw
 /// <see cref="HistoryUnavailableException"/>.
 /// </summary>
@@ -12,50 +9,40 @@ internal sealed class HistoryJournal
 {
     private readonly JournalDatabase database;
     private readonly JournalIndex index;
-    private readonly StationHistorySettings settings;
+    private readonly Func<IReadOnlyDictionary<string, long>> retentionMs;
+    private readonly TimeProvider time;
 
     /// <param name="retentionMs">Returns the retention of each module that keeps a history in the current pipeline. Any thread may call
     /// it.</param>
     public HistoryJournal(JournalDatabase database, Func<IReadOnlyDictionary<string, long>> retentionMs, TimeProvider time)
     {
         this.database = database;
+        this.retentionMs = retentionMs;
+        this.time = time;
         index = new JournalIndex(database);
-        settings = new StationHistorySettings(JournalDatabase.Plugin, index, retentionMs, time);
+        Writer = new JournalWriter(database, index, retentionMs, time);
     }
 
     /// <summary>The size of one module's results at which a query ends its page, even if it has fewer results than its limit.</summary>
     public long PageBytesMax { get; init; } = 16 * 1024 * 1024;
 
-    /// <summary>
-    /// The configuration of the journal plugin and the serializer. It does not change the default plugins of an embedding application.
-    /// </summary>
-    public string Hocon => $"{HistorySerializer.Hocon}\n{database.Hocon}";
-
-    /// <summary>Adds <see cref="Hocon"/> to a running actor system, which reloads its serializers.</summary>
-    public void Install(ActorSystem system)
-    {
-        IndexedSqlJournal.Bind(system, index);
-        system.Settings.InjectTopLevelFallback(ConfigurationFactory.ParseString(Hocon));
-    }
+    public JournalWriter Writer { get; }
 
     /// <summary>Creates the journal's table if it is missing. Several nodes may call this concurrently.</summary>
     public Task PrepareAsync(CancellationToken cancellation) => database.PrepareAsync(cancellation);
 
-    /// <param name="entityId">The id from <see cref="HistoryExtractor"/>.</param>
-    public Props EntityProps(string entityId) => StationHistory.PropsOf(entityId, settings);
-
     /// <summary>Deletes the expired events of all stations, and returns their number. Concurrent sweeps are safe.</summary>
     public Task<long> SweepAsync(CancellationToken cancellation) =>
-        new JournalSweep(database).RunAsync(settings.RetentionMs(), settings.Time.GetUtcNow(), cancellation);
+        new JournalSweep(database).RunAsync(retentionMs(), time.GetUtcNow(), cancellation);
 
     public async Task<HistoryPage> ReadAsync(HistoryQuery query, CancellationToken cancellation)
     {
-        var id = HistoryExtractor.EntityOf(query.Station);
-        var nowMs = settings.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        var (_, forgottenMs) = await index.ReadLimitsAsync(id, EventTags.Forgotten, cancellation).ConfigureAwait(false);
+        var id = EventTags.PersistenceIdOf(query.Station);
+        var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+        var forgottenMs = (await index.ReadLimitsAsync([(id, EventTags.Forgotten)], cancellation).ConfigureAwait(false))[0].ForgottenMs;
         List<(StationResult Result, long Sequence)> found = [];
         var incompleteMs = -1L;
-        foreach (var (module, keptMs) in settings.RetentionMs())
+        foreach (var (module, keptMs) in retentionMs())
         {
             if (query.Module is not null && query.Module != module) continue;
             var sinceMs = Math.Max(query.SinceMs ?? 0, nowMs - keptMs);

@@ -13,13 +13,11 @@ namespace Analytics.Actors.Node.History.Journal;
 /// <param name="system">The actor system that creates the serializer.</param>
 public sealed class HistorySerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
+    internal const int Id = 1_702;
+
     private const string Result = "result.v1";
     private const string CompressedResult = "result.v2";
     private const string Forgotten = "forgotten.v1";
-    private const string Store = "store.v1";
-    private const string Forget = "forget.v1";
-    private const string Done = "done.v1";
-    private const string Failed = "failed.v1";
 
     // Compression gains little for a shorter result.
     private const int CompressedBytesMin = 256;
@@ -27,49 +25,33 @@ public sealed class HistorySerializer(ExtendedActorSystem system) : SerializerWi
     // For a forecast, quality 3 takes twice the time and saves 6% of the bytes.
     private const int BrotliQuality = 2, BrotliWindowBits = 16;
 
-    private static readonly Type[] Types =
-        [typeof(StationResult), typeof(StationForgotten), typeof(StoreResults), typeof(ForgetStation), typeof(HistoryDone), typeof(HistoryFailed)];
-
-    internal static string Hocon { get; } = $$"""
-        akka.actor {
-          serializers.analytics-history = "{{typeof(HistorySerializer).AssemblyQualifiedName}}"
-          serialization-bindings {
-            {{string.Join('\n', Types.Select(type => $"\"{type.AssemblyQualifiedName}\" = analytics-history"))}}
-          }
-        }
-        """;
+    /// <inheritdoc/>
+    public override int Identifier => Id;
 
     /// <inheritdoc/>
-    public override int Identifier => 1_702;
+    public override string Manifest(object o) => ManifestOf(o);
 
     /// <inheritdoc/>
-    public override string Manifest(object o) => o switch
+    public override byte[] ToBinary(object obj) => Write(obj);
+
+    /// <inheritdoc/>
+    public override object FromBinary(byte[] bytes, string manifest) => Read(bytes, manifest);
+
+    internal static string ManifestOf(object value) => value switch
     {
         StationResult { Json.Length: >= CompressedBytesMin } => CompressedResult,
         StationResult => Result,
         StationForgotten => Forgotten,
-        StoreResults => Store,
-        ForgetStation => Forget,
-        HistoryDone => Done,
-        HistoryFailed => Failed,
-        _ => throw Unsupported(o),
+        _ => throw Unsupported(value),
     };
 
-    /// <inheritdoc/>
-    public override byte[] ToBinary(object obj) => obj switch
+    internal static byte[] Write(object value) => value switch
     {
         StationResult { Json.Length: >= CompressedBytesMin } result => Compress(DataOf(result).ToByteArray()),
         StationResult result => DataOf(result).ToByteArray(),
         StationForgotten forgotten => new ForgetData { Station = forgotten.Station, AtMs = forgotten.AtMs }.ToByteArray(),
-        StoreResults store => new StoreData { Station = store.Station, Results = { store.Results.Select(DataOf) } }.ToByteArray(),
-        ForgetStation forget => new ForgetData { Station = forget.Station, AtMs = forget.AtMs }.ToByteArray(),
-        HistoryDone done => new ReplyData { Stored = done.Stored }.ToByteArray(),
-        HistoryFailed failed => new ReplyData { Reason = failed.Reason }.ToByteArray(),
-        _ => throw Unsupported(obj),
+        _ => throw Unsupported(value),
     };
-
-    /// <inheritdoc/>
-    public override object FromBinary(byte[] bytes, string manifest) => Read(bytes, manifest);
 
     internal static object Read(byte[] bytes, string manifest)
     {
@@ -81,11 +63,6 @@ public sealed class HistorySerializer(ExtendedActorSystem system) : SerializerWi
                 CompressedResult => ResultOf(ResultData.Parser.ParseFrom(Decompress(bytes))),
                 Forgotten when ForgetData.Parser.ParseFrom(bytes) is var data =>
                     new StationForgotten { Station = data.Station, AtMs = data.AtMs },
-                Store when StoreData.Parser.ParseFrom(bytes) is var data =>
-                    new StoreResults(data.Station, [.. data.Results.Select(ResultOf)]),
-                Forget when ForgetData.Parser.ParseFrom(bytes) is var data => new ForgetStation(data.Station, data.AtMs),
-                Done => new HistoryDone(ReplyData.Parser.ParseFrom(bytes).Stored),
-                Failed => new HistoryFailed(ReplyData.Parser.ParseFrom(bytes).Reason),
                 _ => throw new SerializationException(
                     $"Unknown history manifest '{manifest}'. Upgrade to the release that wrote the event."),
             };

@@ -1,6 +1,7 @@
 using System.Data.Common;
 using System.Net.Sockets;
 using System.Runtime.Serialization;
+using System.Text.Json;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Storage.PostgreSql;
 using Analytics.Actors.Storage.Sqlite;
@@ -9,21 +10,23 @@ using Npgsql;
 
 namespace Analytics.Actors.Node.History.Journal;
 
-/// <summary>
-/// The SQLite file or PostgreSQL database of the journal: its connections, its table, and the settings of Akka.Persistence.Sql.
-/// </summary>
+/// <summary>An event as the journal's table holds it.</summary>
+internal readonly record struct JournalRow(string PersistenceId, long Sequence, string Tags, string Manifest, byte[] Message);
+
+/// <summary>The SQLite file or PostgreSQL database of the journal. Its table has the layout of Akka.Persistence.Sql, whose queries can read it.</summary>
 internal sealed class JournalDatabase : IDisposable
 {
     public const string Table = "history_journal";
-    public const string Plugin = "analytics.history.journal";
-    public const int QueriesMax = 4;
 
+    private const int QueriesMax = 4;
     private const int DefaultTimeoutSeconds = 8;
     private const int HostTimeoutSeconds = 3;
+    private const int SqliteUniqueViolation = 2067;
 
-    // The circuit breaker waits longer than the driver, so that a failure has the database's message.
-    private const int BreakerMarginSeconds = 2;
-    private const int AkkaRecoverySeconds = 30;
+    private static readonly string Insert = FormattableString.Invariant($"""
+        INSERT INTO {Table} (identifier, deleted, created, persistence_id, sequence_number, tags, manifest, message)
+        SELECT {HistorySerializer.Id}, false, @p0,
+        """);
 
     // An arbitrary number that differs from the lock of the store's migrations.
     private const long SchemaLock = 0x6161_6869_7374;
@@ -48,49 +51,8 @@ internal sealed class JournalDatabase : IDisposable
     /// <summary>The SQLite file, or null for PostgreSQL.</summary>
     public string? Path { get; }
 
-    /// <summary>The number of queries and deletions so far. It does not include the writes of the journal plugin.</summary>
+    /// <summary>The number of queries, inserts and deletions so far.</summary>
     public long Statements => Interlocked.Read(ref statements);
-
-    /// <summary>The configuration of the journal plugin. It contains the password.</summary>
-    public string Hocon => $$"""
-        {{Plugin}} {
-          class = "{{typeof(IndexedSqlJournal).AssemblyQualifiedName}}"
-          plugin-id = "{{Plugin}}"
-          plugin-dispatcher = "akka.actor.default-dispatcher"
-          provider-name = "{{(Path is null ? "PostgreSQL.9.5" : "SQLite.MS")}}"
-          connection-string = "{{connectionString.Replace("\\", "\\\\").Replace("\"", "\\\"")}}"
-          auto-initialize = false
-          tag-write-mode = Csv
-          table-mapping = default
-          default.journal.table-name = {{Table}}
-          buffer-size = 50000
-          batch-size = 500
-          max-row-by-row-size = 1000000
-          # The writes that arrive during a transaction share the next one. A second writer would halve the size of the transactions.
-          parallelism = 1
-          # The SQLite driver takes the write lock for every transaction, except at the level read-uncommitted.
-          read-isolation-level = {{(Path is null ? "unspecified" : "read-uncommitted")}}
-          # A write blocks its thread with SQLite, and must not delay the actors of the cluster.
-          materializer-dispatcher = "{{(Path is null ? "akka.actor.default-dispatcher" : "analytics.history.sqlite-dispatcher")}}"
-          replay-filter.mode = off
-          # An actor whose recovery times out stops without a response, so the circuit breaker must act first.
-          recovery-event-timeout = {{Math.Max(AkkaRecoverySeconds, timeoutSeconds + (2 * BreakerMarginSeconds))}} s
-          circuit-breaker {
-            max-failures = 10
-            call-timeout = {{timeoutSeconds + BreakerMarginSeconds}} s
-            reset-timeout = 1 s
-          }
-        }
-
-        analytics.history.sqlite-dispatcher {
-          type = Dispatcher
-          executor = fork-join-executor
-          fork-join-executor {
-            parallelism-min = 2
-            parallelism-max = 2
-          }
-        }
-        """;
 
     /// <summary>
     /// Returns the default location. SQLite gets a separate file, so that the journal never holds the write lock of the checkpoints.
@@ -135,7 +97,7 @@ internal sealed class JournalDatabase : IDisposable
     }
 
     /// <summary>
-    /// Creates the table if it is missing. The library's own initialization has no lock, and fails if two nodes start together.
+    /// Creates the table if it is missing. Several nodes may call this at once.
     /// </summary>
     public Task PrepareAsync(CancellationToken cancellation) => UseAsync(async connection =>
     {
@@ -176,6 +138,27 @@ internal sealed class JournalDatabase : IDisposable
         return rows;
     }, cancellation);
 
+    /// <summary>Runs a query over the table <c>wanted(request, p0, p1, p2)</c>, which has one row per request, numbered from 0.</summary>
+    public Task<List<T>> QueryEachAsync<T>(string select, string[][] requests, Func<DbDataReader, T> read, CancellationToken cancellation)
+    {
+        if (requests.Length == 0) return Task.FromResult<List<T>>([]);
+        const string Values = "value ->> 0, value ->> 1, value ->> 2";
+        var wanted = Path is null
+            ? $"SELECT ordinality - 1, {Values} FROM jsonb_array_elements(CAST(@p0 AS jsonb)) WITH ORDINALITY"
+            : $"SELECT key, {Values} FROM json_each(@p0)";
+        return QueryAsync($"WITH wanted(request, p0, p1, p2) AS ({wanted}) {select}", [JsonSerializer.Serialize(requests)], read, cancellation);
+    }
+
+    /// <summary>Inserts all rows or none. PostgreSQL gets one statement, so that a lost machine leaves no open transaction.</summary>
+    public Task InsertAsync(List<JournalRow> rows, DateTimeOffset now, CancellationToken cancellation) => UseAsync(async connection =>
+    {
+        if (Path is not null) return InsertEach(connection, rows, now);
+        await using var insert = Command(
+            connection, $"{Insert} * FROM unnest(@p1, @p2, @p3, @p4, @p5)", now.UtcTicks, rows.ConvertAll(row => row.PersistenceId),
+            rows.ConvertAll(row => row.Sequence), rows.ConvertAll(row => row.Tags), rows.ConvertAll(row => row.Manifest), rows.ConvertAll(row => row.Message));
+        return await insert.ExecuteNonQueryAsync(cancellation).ConfigureAwait(false);
+    }, cancellation);
+
     /// <summary>
     /// Deletes the rows that match a condition, in short transactions that let the journal write in between. Returns their number.
     /// </summary>
@@ -202,27 +185,9 @@ internal sealed class JournalDatabase : IDisposable
         else NpgsqlConnection.ClearPool((NpgsqlConnection)connection);
     }
 
-    /// <summary>Closes the idle connections after a timeout, because each of them could cost another one. The journal plugin shares the pool.</summary>
-    public void OnFailed(Exception failure)
-    {
-        if (Path is null && DeadConnections.IsTimeout(failure)) Dispose();
-    }
-
-    /// <summary>
-    /// Ends the journal's sessions whose client has been silent during a write, such as that of a lost machine. PostgreSQL would keep their locks for
-    /// hours. The plugin has no hook to set a timeout for its sessions, and poolers reject one in the connection string.
-    /// </summary>
-    public Task EndAbandonedWritesAsync(CancellationToken cancellation) => Path is not null ? Task.CompletedTask : QueryAsync(
-        $"""
-        SELECT pg_terminate_backend(pid) FROM pg_stat_activity
-        WHERE datname = current_database() AND usename = session_user AND application_name = current_setting('application_name')
-          AND wait_event = 'ClientRead' AND state_change < now() - interval '{timeoutSeconds} s'
-          AND pid IN (SELECT pid FROM pg_locks WHERE relation = '{Table}'::regclass AND mode = 'RowExclusiveLock')
-        """,
-        [], row => row.GetBoolean(0), cancellation);
-
-    public HistoryUnavailableException Unavailable(Exception cause) =>
-        new($"Cannot use the history journal in {description}: {cause.Message}", cause);
+    /// <summary>True if a write has failed because another node has written an event of the same station.</summary>
+    public static bool IsConflict(Exception? failure) => failure is SqliteException { SqliteExtendedErrorCode: SqliteUniqueViolation }
+        or PostgresException { SqlState: PostgresErrorCodes.UniqueViolation or PostgresErrorCodes.DeadlockDetected };
 
     public override string ToString() => description;
 
@@ -270,13 +235,28 @@ internal sealed class JournalDatabase : IDisposable
         catch (Exception failure)
             when (failure is DbException or IOException or SocketException or TimeoutException or UnauthorizedAccessException or SerializationException)
         {
-            OnFailed(failure);
-            throw Unavailable(failure);
+            // After a timeout, each idle connection could cost another one.
+            if (Path is null && DeadConnections.IsTimeout(failure)) Dispose();
+            throw new HistoryUnavailableException($"Cannot use the history journal in {description}: {failure.Message}", failure);
         }
         finally
         {
             queries.Release();
         }
+    }
+
+    private static int InsertEach(DbConnection connection, List<JournalRow> rows, DateTimeOffset now)
+    {
+        using var transaction = connection.BeginTransaction();
+        using var insert = Command(connection, $"{Insert} @p1, @p2, @p3, @p4, @p5", now.UtcTicks, "", 0L, "", "", Array.Empty<byte>());
+        foreach (var row in rows)
+        {
+            object[] values = [row.PersistenceId, row.Sequence, row.Tags, row.Manifest, row.Message];
+            for (var index = 0; index < values.Length; index++) insert.Parameters[index + 1].Value = values[index];
+            insert.ExecuteNonQuery();
+        }
+        transaction.Commit();
+        return rows.Count;
     }
 
     private static async Task<int> ExecuteAsync(DbConnection connection, string sql, CancellationToken cancellation)

@@ -1,61 +1,59 @@
 using System.Data.Common;
-using System.Runtime.Serialization;
 using static Analytics.Actors.Node.History.Journal.JournalDatabase;
 
 namespace Analytics.Actors.Node.History.Journal;
 
-/// <summary>Finds a station's events by module and time, through the indexes on <see cref="EventTags"/>.</summary>
-internal sealed class JournalIndex(JournalDatabase database) : IJournalIndex
+/// <summary>What the journal has of one station and module.</summary>
+/// <param name="Sequence">The sequence number of the station's last event, or 0.</param>
+/// <param name="NewestMs">The time of the module's newest result, or -1.</param>
+/// <param name="ForgottenMs">When the station was last forgotten, or -1.</param>
+internal readonly record struct StationLimits(long Sequence, long NewestMs, long ForgottenMs);
+
+/// <summary>Selects the events that may be revisions or duplicates of a result: those with its span, or with its time if it has none.</summary>
+/// <param name="Id">The persistence id.</param>
+internal readonly record struct ResultKey(string Id, string Module, long TimeMs, string? Span)
+{
+    public static ResultKey Of(StationResult result)
+    {
+        var span = ResultIdentity.SpanOf(result);
+        return new ResultKey(EventTags.PersistenceIdOf(result.Station), result.Module, span is null ? result.TimeMs : 0, span);
+    }
+}
+
+/// <summary>Finds events by station, module and time, through the indexes on <see cref="EventTags"/>. One statement serves many stations.</summary>
+internal sealed class JournalIndex(JournalDatabase database)
 {
     // CROSS JOIN makes SQLite search the index once per request.
     private const string Matches = $"SELECT request, message, manifest FROM wanted CROSS JOIN {Table} WHERE persistence_id = p0";
     private const string LastTag = $"SELECT tags FROM {Table} WHERE persistence_id = p0";
 
-    private readonly GroupedQuery<StoredEvent> byTime = new(database, $"{Matches} AND tags = p1", EventOf);
+    private static readonly string Limits = $"""
+        SELECT (SELECT coalesce(max(sequence_number), 0) FROM {Table} WHERE persistence_id = p0),
+          ({LastTag} AND tags >= p1 AND tags < p2 ORDER BY tags DESC LIMIT 1),
+          ({LastTag} AND tags >= '{EventTags.From(EventTags.Forgotten, 0)}' AND tags < '{EventTags.After(EventTags.Forgotten)}' ORDER BY tags DESC LIMIT 1)
+        FROM wanted ORDER BY request
+        """;
 
-    private readonly GroupedQuery<StoredEvent> bySpan =
-        new(database, $"{Matches} AND {EventTags.HasSpanSql} AND {EventTags.SpanSql} = p1", EventOf);
+    /// <summary>Returns the limits in the order of the requests.</summary>
+    public Task<List<StationLimits>> ReadLimitsAsync(IEnumerable<(string Id, string Module)> requests, CancellationToken cancellation) =>
+        database.QueryEachAsync(
+            Limits, [.. requests.Select(one => (string[])[one.Id, EventTags.From(one.Module, 0), EventTags.After(one.Module)])],
+            row => new StationLimits(row.GetInt64(0), TimeOf(row, 1), TimeOf(row, 2)), cancellation);
 
-    private readonly GroupedQuery<(long, long)> limits = new(
-        database,
-        $"SELECT request, ({LastTag} AND tags >= p1 AND tags < p2 ORDER BY tags DESC LIMIT 1), "
-            + $"({LastTag} AND tags >= '{EventTags.From(EventTags.Forgotten, 0)}' AND tags < '{EventTags.After(EventTags.Forgotten)}' "
-            + "ORDER BY tags DESC LIMIT 1) FROM wanted",
-        row => (TimeOf(row, 1), TimeOf(row, 2)));
-
-    private readonly GroupedQuery<long> sequences = new(
-        database, $"SELECT request, (SELECT max(sequence_number) FROM {Table} WHERE persistence_id = p0) FROM wanted",
-        row => row.IsDBNull(1) ? 0 : row.GetInt64(1));
-
-    public JournalDatabase Database => database;
-
-    /// <summary>Returns the sequence number of the station's last event, or 0 if it has none.</summary>
-    public async Task<long> ReadHighestSequenceAsync(string persistenceId, CancellationToken cancellation) =>
-        (await sequences.RunAsync([persistenceId], cancellation).ConfigureAwait(false))[0];
-
-    public async Task<(long NewestMs, long ForgottenMs)> ReadLimitsAsync(
-        string persistenceId, string module, CancellationToken cancellation) =>
-        (await limits.RunAsync([persistenceId, EventTags.From(module, 0), EventTags.After(module)], cancellation).ConfigureAwait(false))[0];
-
-    // The events are decoded outside the shared statement, so that a damaged event fails only its own station.
-    public async Task<List<StationResult>> FindAsync(
-        string persistenceId, string module, long timeMs, string? span, CancellationToken cancellation)
+    public async Task<ILookup<ResultKey, StationResult>> FindAsync(List<ResultKey> keys, CancellationToken cancellation)
     {
-        var found = span is null
-            ? byTime.RunAsync([persistenceId, $";{EventTags.Of(module, timeMs)};"], cancellation)
-            : bySpan.RunAsync([persistenceId, EventTags.SpanHash(module, span)], cancellation);
-        try
-        {
-            return (await found.ConfigureAwait(false)).ConvertAll(stored => stored.Decode());
-        }
-        catch (SerializationException failure)
-        {
-            throw database.Unavailable(failure);
-        }
-    }
+        var byTime = await FindAsync("tags = p1", keys.FindAll(key => key.Span is null), key => $";{EventTags.Of(key.Module, key.TimeMs)};")
+            .ConfigureAwait(false);
+        var bySpan = await FindAsync(
+            $"{EventTags.HasSpanSql} AND {EventTags.SpanSql} = p1", keys.FindAll(key => key.Span is not null), key => EventTags.SpanHash(key.Module, key.Span!))
+            .ConfigureAwait(false);
+        return byTime.Concat(bySpan).ToLookup(found => found.Key, found => found.Result);
 
-    public Task DeleteBeforeAsync(string persistenceId, long sequenceNumber, CancellationToken cancellation) =>
-        database.DeleteAsync("persistence_id = @p0 AND sequence_number < @p1", [persistenceId, sequenceNumber], cancellation);
+        Task<List<(ResultKey Key, StationResult Result)>> FindAsync(string condition, List<ResultKey> wanted, Func<ResultKey, string> valueOf) =>
+            database.QueryEachAsync(
+                $"{Matches} AND {condition}", [.. wanted.Select(key => (string[])[key.Id, valueOf(key)])],
+                row => (wanted[(int)row.GetInt64(0)], ResultOf(row)), cancellation);
+    }
 
     /// <summary>
     /// Returns the newest events of a module from <paramref name="sinceMs"/> to before <paramref name="untilMs"/>, newest first.
@@ -67,14 +65,9 @@ internal sealed class JournalIndex(JournalDatabase database) : IJournalIndex
             $"SELECT sequence_number, message, manifest FROM {Table} WHERE persistence_id = @p0 AND tags >= @p1 AND tags < @p2 "
                 + "ORDER BY tags DESC LIMIT @p3",
             [persistenceId, EventTags.From(module, sinceMs), EventTags.From(module, untilMs), count],
-            row => (EventOf(row).Decode(), row.GetInt64(0)), row => isLast(row.Result), cancellation);
+            row => (ResultOf(row), row.GetInt64(0)), row => isLast(row.Result), cancellation);
 
     private static long TimeOf(DbDataReader row, int column) => row.IsDBNull(column) ? -1 : EventTags.TimeOf(row.GetString(column));
 
-    private static StoredEvent EventOf(DbDataReader row) => new(row.GetFieldValue<byte[]>(1), row.GetString(2));
-
-    private sealed record StoredEvent(byte[] Message, string Manifest)
-    {
-        public StationResult Decode() => (StationResult)HistorySerializer.Read(Message, Manifest);
-    }
+    private static StationResult ResultOf(DbDataReader row) => (StationResult)HistorySerializer.Read(row.GetFieldValue<byte[]>(1), row.GetString(2));
 }

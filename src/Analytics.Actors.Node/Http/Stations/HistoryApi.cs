@@ -11,7 +11,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Analytics.Actors.Node.Http.Stations;
 
-/// <summary>Serves and deletes the past results of a station. Every node can do both, because the history's actors are sharded over the cluster.</summary>
+/// <summary>Serves and deletes the past results of a station. Every node can do both, because all nodes share the journal.</summary>
 internal static class HistoryApi
 {
     private const string Declaration = "Add \"history\": \"90d\" to the module in the pipeline.";

@@ -1,14 +1,12 @@
-using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Streams;
 using Akka.Streams.Dsl;
 using Analytics.Actors.Node.History.Feed;
-using Analytics.Actors.Node.History.Journal;
 using Analytics.Actors.Tests.Node.History.Journal;
 
 namespace Analytics.Actors.Tests.Node.History;
 
-/// <summary>Counts the groups and the requests in which the feed stores results. The CPU time of the history depends on both.</summary>
+/// <summary>Counts the groups in which the feed stores results. The CPU time of the history depends on them.</summary>
 [Trait("Tier", "Component")]
 public sealed class HistoryGroupingTests : IAsyncLifetime
 {
@@ -40,29 +38,6 @@ public sealed class HistoryGroupingTests : IAsyncLifetime
         {
             Interlocked.Increment(ref pauses);
             return arrived.Task;
-        }
-    }
-
-    [Theory]
-    [InlineData(1, 1)]
-    [InlineData(600, 3)]
-    public async Task A_request_has_fewer_results_if_many_stations_send_requests_at_once(int stations, int requestsPerStation)
-    {
-        var results = Enumerable.Range(0, 40)
-            .SelectMany(value => Enumerable.Range(0, stations).Select(station => examples.Result(value, value, $"S{station}"))).ToList();
-        ConcurrentQueue<StoreResults> requests = [];
-        await new HistoryRegion(system.ActorOf(Props.Create<Recorder>(requests))).StoreAsync(results, CancellationToken.None);
-
-        requests.Count.ShouldBe(stations * requestsPerStation);
-        requests.Where(request => request.Station == "S0").SelectMany(request => request.Results).ShouldBe(results.Where(result => result.Station == "S0"));
-    }
-
-    private sealed class Recorder(ConcurrentQueue<StoreResults> requests) : UntypedActor
-    {
-        protected override void OnReceive(object message)
-        {
-            requests.Enqueue((StoreResults)message);
-            Sender.Tell(new HistoryDone(0));
         }
     }
 }

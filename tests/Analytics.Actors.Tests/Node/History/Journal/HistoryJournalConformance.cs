@@ -1,6 +1,4 @@
 using System.Text.Json;
-using Akka.Actor;
-using Akka.Persistence;
 using Akka.Persistence.Query;
 using Akka.Streams;
 using Akka.Streams.Dsl;
@@ -13,13 +11,12 @@ using static Analytics.Actors.Tests.Node.History.Journal.JournalExamples;
 namespace Analytics.Actors.Tests.Node.History.Journal;
 
 /// <summary>
-/// Tests the actors, queries and retention on a real database. Each request goes to a new incarnation unless a test keeps one.
+/// Tests the writer, queries and retention on a real database.
 /// </summary>
 public abstract class HistoryJournalConformance : IAsyncLifetime
 {
     private readonly JournalExamples clock = new();
     private readonly Dictionary<string, long> retention = new() { ["load"] = 90 * Day, ["fee"] = 2 * Day };
-    private readonly ActorSystem system = TestActorSystem.Create("journal", "akka.loglevel = ERROR");
     private JournalDatabase database = null!;
     private HistoryJournal journal = null!;
 
@@ -32,16 +29,15 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
     {
         database = JournalDatabase.BesideStore(Store, Waiting.Timeout);
         journal = new HistoryJournal(database, () => retention, clock);
-        journal.Install(system);
         // Several nodes start together.
         await Task.WhenAll(
             Enumerable.Range(0, 4).Select(_ => JournalDatabase.BesideStore(Store, Waiting.Timeout).PrepareAsync(CancellationToken.None)));
     }
 
-    public virtual async Task DisposeAsync()
+    public virtual Task DisposeAsync()
     {
-        await system.Terminate();
         database.Dispose();
+        return Task.CompletedTask;
     }
 
     [Fact]
@@ -53,12 +49,8 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
         StationResult[] deliveries =
             [.. results, .. results, .. results.Select(result => result with { Origin = "restored.0.0.1", UploadedMs = clock.NowMs })];
         random.Shuffle(deliveries);
-        var (actor, stored) = (Start(), 0);
-        foreach (var chunk in deliveries.Chunk(4))
-        {
-            if (random.Next(3) == 0) actor = Start();
-            stored += await StoreAsync(actor, chunk);
-        }
+        var stored = 0;
+        foreach (var chunk in deliveries.Chunk(4)) stored += await StoreAsync(chunk);
 
         (stored, await RowsAsync()).ShouldBe((30, 30));
         (await ValuesAsync()).ShouldBe(Enumerable.Range(0, 30).Reverse());
@@ -68,9 +60,11 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
     public async Task Stations_that_share_a_lookup_get_only_their_own_results()
     {
         var stations = Enumerable.Range(0, 250).ToList();
-        await Task.WhenAll(stations.Where(int.IsEvenInteger).Select(number => StoreAsync(ResultsOf(number))));
+        await StoreAsync([.. stations.Where(int.IsEvenInteger).SelectMany(ResultsOf)]);
 
-        (await Task.WhenAll(stations.Select(number => StoreAsync(ResultsOf(number))))).ShouldBe(stations.Select(number => number % 2 * 2));
+        (await StoreAsync([.. stations.SelectMany(ResultsOf)])).ShouldBe(250);
+
+        (await ValuesAsync("S7")).ShouldBe([7, 7]);
 
         StationResult[] ResultsOf(int number) =>
         [
@@ -80,18 +74,12 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_unreadable_event_fails_only_the_requests_of_its_station()
+    public async Task An_unreadable_event_is_reported()
     {
-        var results = Enumerable.Range(0, 30).Select(number => clock.Result(Hour, number, $"S{number}")).ToList();
-        await Task.WhenAll(results.Select(result => StoreAsync(result)));
-        await database.QueryAsync(
-            "UPDATE history_journal SET manifest = 'result.v9' WHERE persistence_id = 'station-S7'", [], _ => 0, CancellationToken.None);
+        await StoreAsync(clock.Result(Hour, 1));
+        await database.QueryAsync("UPDATE history_journal SET manifest = 'result.v9'", [], _ => 0, CancellationToken.None);
 
-        var replies = await Task.WhenAll(
-            results.Select(result => Start(result.Station).Ask(new StoreResults(result.Station, [result]), Waiting.Timeout)));
-
-        replies[7].ShouldBeOfType<HistoryFailed>().Reason.ShouldContain("result.v9");
-        replies.OfType<HistoryDone>().Count().ShouldBe(29);
+        (await Should.ThrowAsync<HistoryUnavailableException>(() => StoreAsync(clock.Result(Hour, 1)))).Message.ShouldContain("result.v9");
     }
 
     [Fact]
@@ -150,16 +138,13 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_outdated_incarnation_fails_and_loses_nothing()
+    public async Task Two_feeders_store_each_result_once()
     {
-        var outdated = Start();
-        await StoreAsync(outdated, clock.Result(3 * Hour, 1));
-        await StoreAsync(clock.Result(2 * Hour, 2));
+        StationResult[] results = [.. Enumerable.Range(0, 2_000).Select(number => clock.Result(Hour, number, $"S{number}"))];
 
-        var request = new StoreResults("S1", [clock.Result(2 * Hour, 2), clock.Result(Hour, 3)]);
-        (await outdated.Ask(request, Waiting.Timeout)).ShouldBeOfType<HistoryFailed>();
-        (await StoreAsync([.. request.Results])).ShouldBe(1);
-        (await ValuesAsync()).ShouldBe([1, 2, 3]);
+        (await Task.WhenAll(StoreAsync(results), StoreAsync(results))).Order().ShouldBe([0, 2_000]);
+
+        (await RowsAsync()).ShouldBe(2_000);
     }
 
     [Fact]
@@ -232,8 +217,7 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
     public async Task The_sweep_reaches_all_stations_and_deletes_the_modules_that_lost_their_history()
     {
         string[] modules = ["a", "load-2", "load_2", "z", "load"];
-        await Task.WhenAll(Enumerable.Range(0, 450)
-            .Select(station => StoreAsync([.. modules.Select(module => clock.Result(0, 1, $"S{station}", module))])));
+        await StoreAsync([.. Enumerable.Range(0, 450).SelectMany(station => modules.Select(module => clock.Result(0, 1, $"S{station}", module)))]);
         (await ValuesAsync()).ShouldBe([1]);
         (await journal.SweepAsync(CancellationToken.None)).ShouldBe(0, "another node may already run a pipeline that has these modules");
 
@@ -247,10 +231,9 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
     {
         await StoreAsync(clock.Result(3 * Hour, 1), clock.Result(3 * Hour, 2, module: "fee"));
         await StoreAsync(clock.Result(3 * Hour, 3, "S2"));
-        var actor = Start();
-        (await actor.Ask(new ForgetStation("S1", clock.NowMs - Hour), Waiting.Timeout)).ShouldBeOfType<HistoryDone>();
-        (await StoreAsync(actor, clock.Result(2 * Hour, 4))).ShouldBe(0);
-        (await Start().Ask(new ForgetStation("S1", clock.NowMs - Day), Waiting.Timeout)).ShouldBeOfType<HistoryDone>();
+        await journal.Writer.ForgetAsync("S1", clock.NowMs - Hour, CancellationToken.None);
+        (await StoreAsync(clock.Result(2 * Hour, 4))).ShouldBe(0);
+        await journal.Writer.ForgetAsync("S1", clock.NowMs - Day, CancellationToken.None);
         (await RowsAsync()).ShouldBe(2, "the result of S2 and one forget event remain");
 
         (await StoreAsync(clock.Result(3 * Hour, 1), clock.Result(2 * Hour, 4, module: "new"), clock.Result(0, 5))).ShouldBe(1);
@@ -270,7 +253,6 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
         string[] stations = ["", "a'b\"c\\d;--%_", "站 点/🔌", "a\0b", new string('x', 5_000), new string('x', 5_001), "@p0 :p1 $1 ?\n"];
         foreach (var (value, station) in stations.Index())
         {
-            // The journal writes one event with parameters, and several events with literals.
             await StoreAsync(clock.Result(2, value, station, module) with { BatchId = "T:2025-11-13T02:13:00Z" });
             await StoreAsync(clock.Result(1, value, station, module), clock.Result(0, value, station, module));
         }
@@ -281,10 +263,9 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
     [Fact]
     public async Task A_missing_table_is_reported_and_the_journal_resumes_after_it_is_prepared_again()
     {
-        var actor = Start();
-        await StoreAsync(actor, clock.Result(Hour, 1));
+        await StoreAsync(clock.Result(Hour, 1));
         await database.QueryAsync("DROP TABLE history_journal", [], _ => 0, CancellationToken.None);
-        (await actor.Ask(new StoreResults("S1", [clock.Result(0, 2)]), Waiting.Timeout)).ShouldBeOfType<HistoryFailed>();
+        await Should.ThrowAsync<HistoryUnavailableException>(() => StoreAsync(clock.Result(0, 2)));
         (await Should.ThrowAsync<HistoryUnavailableException>(() => ValuesAsync())).Message.ShouldContain("history_journal");
 
         await journal.PrepareAsync(CancellationToken.None);
@@ -339,24 +320,13 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Actors_that_start_together_read_their_sequence_numbers_in_few_statements()
+    public async Task The_statements_do_not_grow_with_the_fleet()
     {
-        await StoreAsync(clock.Result(Hour, 1, "S7"), clock.Result(2 * Hour, 2, "S7"));
-        var plugin = Persistence.Instance.Apply(system).JournalFor(JournalDatabase.Plugin);
         var before = database.Statements;
 
-        // These queries take all connections, so that the requests wait together even on a fast database.
-        using var release = new ManualResetEventSlim();
-        var blocking = Enumerable.Range(0, JournalDatabase.QueriesMax)
-            .Select(_ => database.QueryAsync("SELECT 1", [], _ => release.Wait(Waiting.Timeout), CancellationToken.None)).ToList();
-        var replies = Enumerable.Range(0, 200).Select(number => plugin.Ask<RecoverySuccess>(
-            actor => new ReplayMessages(1, 0, 0, HistoryExtractor.EntityOf($"S{number}"), actor), Waiting.Timeout, CancellationToken.None)).ToList();
-        await plugin.Ask<ActorIdentity>(new Identify(0), Waiting.Timeout);
-        release.Set();
-        await Task.WhenAll(blocking);
+        (await StoreAsync([.. Enumerable.Range(0, 5_000).Select(number => clock.Result(Hour, number, $"S{number}"))])).ShouldBe(5_000);
 
-        (await Task.WhenAll(replies)).Select(reply => reply.HighestSequenceNr).ShouldBe(Enumerable.Range(0, 200).Select(number => number == 7 ? 2L : 0));
-        (database.Statements - before - blocking.Count).ShouldBeInRange(2, 3);
+        (database.Statements - before).ShouldBe(2);
     }
 
     private static StationResult Recomputed(StationResult result, int value) =>
@@ -364,15 +334,7 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
 
     private static int ValueOf(ReadOnlyMemory<byte> json) => JsonElement.Parse(json.Span).GetProperty("kw").GetInt32();
 
-    private static async Task<int> StoreAsync(IActorRef actor, params StationResult[] results)
-    {
-        var reply = await actor.Ask(new StoreResults(results[0].Station, results), Waiting.Timeout);
-        return reply.ShouldBeOfType<HistoryDone>(reply.ToString()).Stored;
-    }
-
-    private Task<int> StoreAsync(params StationResult[] results) => StoreAsync(Start(results[0].Station), results);
-
-    private IActorRef Start(string station = "S1") => system.ActorOf(journal.EntityProps(HistoryExtractor.EntityOf(station)));
+    private Task<int> StoreAsync(params StationResult[] results) => journal.Writer.StoreAsync(results, CancellationToken.None);
 
     private async Task<int> RowsAsync() =>
         (await database.QueryAsync("SELECT count(*) FROM history_journal", [], row => (int)row.GetInt64(0), CancellationToken.None))[0];

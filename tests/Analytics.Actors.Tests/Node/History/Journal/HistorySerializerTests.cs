@@ -3,7 +3,7 @@ using Analytics.Actors.Node.History.Journal;
 
 namespace Analytics.Actors.Tests.Node.History.Journal;
 
-/// <summary>Pins the manifests and bytes of the history's events and messages. Journals and other nodes depend on them.</summary>
+/// <summary>Pins the manifests and bytes of the history's events. Journals depend on them.</summary>
 public sealed class HistorySerializerTests
 {
     private const string ResultBytes = "0a025331" + "12016d" + "1a0169" + "2002" + "28e807" + "30d00f" + "3a027b7d" + "420162" + "4a0177"
@@ -27,10 +27,6 @@ public sealed class HistorySerializerTests
         [
             (Full, "result.v1", ResultBytes),
             (new StationForgotten { Station = "S1", AtMs = 1_000 }, "forgotten.v1", "0a02533110e807"),
-            (new StoreResults("S1", [Full]), "store.v1", $"0a025331122a{ResultBytes}"),
-            (new ForgetStation("S1", 1_000), "forget.v1", "0a02533110e807"),
-            (new HistoryDone(3), "done.v1", "0803"),
-            (new HistoryFailed("x"), "failed.v1", "120178"),
         ];
         foreach (var (value, manifest, bytes) in formats)
         {
@@ -66,8 +62,8 @@ public sealed class HistorySerializerTests
     [Fact]
     public void Persistence_ids_and_tags_do_not_change()
     {
-        HistoryExtractor.EntityOf("S1").ShouldBe("station-S1");
-        HistoryExtractor.EntityOf("\0").ShouldBe("station#6e340b9cffb37a989ca544e6bb780a2c78901d3fb33738768511a30617afa01d");
+        EventTags.PersistenceIdOf("S1").ShouldBe("station-S1");
+        EventTags.PersistenceIdOf("\0").ShouldBe("station#6e340b9cffb37a989ca544e6bb780a2c78901d3fb33738768511a30617afa01d");
         EventTags.Of("m", 1_000).ShouldBe("m;0000000001000");
         EventTags.Of("m", 1_000, "w").ShouldBe("m;0000000001000=e37c83655b0e75ba");
     }
