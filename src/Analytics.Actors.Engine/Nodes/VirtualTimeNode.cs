@@ -3,6 +3,7 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Routing;
@@ -19,6 +20,10 @@ namespace Analytics.Actors.Engine.Nodes;
 internal abstract class VirtualTimeNode
 {
     private const string StoreId = "000000000000";
+
+
+    // Enough calls for all workers, and far fewer than those at which a shard stops reading.
+    private const int WaveCallsMax = 256;
 
     private static readonly string ItemChannel = MessageChannel.OfGroup(ItemSender.OfflineLink);
 
@@ -38,8 +43,14 @@ internal abstract class VirtualTimeNode
 
     // The calls that wait for Return and have not reached their timeout. They count as running, because an offline run has no queue.
     private readonly Dictionary<CallId, (long StartMs, long TimeoutMs)> running = [];
+    private readonly List<NodeEffect> effects = [];
     private readonly List<ShardEvent> events = [];
     private readonly List<RoutedRun> runs = [];
+
+    // The calls that wait to run together, and the stations of the records that have caused them.
+    private readonly List<ModuleCall> waiting = [];
+    private readonly HashSet<ReadOnlyMemory<byte>> waitingStations = new(ByBytes.Instance);
+    private List<ModuleCall> wave = [];
     private readonly LogRecord[] oneRecord = new LogRecord[1];
 
     /// <param name="skipsIdleWork">
@@ -73,8 +84,14 @@ internal abstract class VirtualTimeNode
     /// <summary>The virtual time in Unix milliseconds.</summary>
     public long NowMs { get; private set; }
 
-    /// <summary>The effects that are being executed.</summary>
-    protected List<NodeEffect> Effects { get; } = [];
+    /// <summary>
+    /// True to collect calls until nothing else can be done, also across records of different stations at the same time. The calls keep their order and
+    /// their inputs. <see cref="AdvanceTo"/> runs the last ones.
+    /// </summary>
+    public bool RunsWaves { get; init => field = value && HasIndependentStations(settings.Pipeline); }
+
+    /// <summary>The calls that are being passed to <see cref="OnCall"/>, in that order. None of them depends on another.</summary>
+    protected IEnumerable<ModuleCall> ReadyCalls => RunsWaves ? wave : effects.OfType<BeginCall>().Select(begin => begin.Call);
 
     /// <summary>
     /// Supplies the outcome of a call for which the observer returned none. Do not call it from a method of the observer.
@@ -91,12 +108,13 @@ internal abstract class VirtualTimeNode
     /// <summary>Advances virtual time and fires the timers that become due. An earlier time has no effect.</summary>
     public void AdvanceTo(long untilMs)
     {
+        if (waiting.Count > 0 && (untilMs > NowMs || core.NextDueMs <= untilMs)) Drain();
         while (core.NextDueMs is { } due && due <= untilMs)
         {
             NowMs = Math.Max(NowMs, skipsIdleWork ? AfterIdleSweeps(due, untilMs) : due);
             foreach (var (call, (startMs, timeoutMs)) in running)
             {
-                core.Handle(new CallRunning(call, NowMs - startMs), NowMs, Effects);
+                core.Handle(new CallRunning(call, NowMs - startMs), NowMs, effects);
                 if (NowMs - startMs > timeoutMs) running.Remove(call);
             }
 
@@ -110,8 +128,12 @@ internal abstract class VirtualTimeNode
     /// <summary>Applies a source record at the current virtual time.</summary>
     protected void Apply(in LogRecord record)
     {
-        Route(record);
-        Drain();
+        var run = Route(record);
+        var mayWait = RunsWaves && run is not null && JoinsWave(run);
+        if (!mayWait && waiting.Count > 0) Drain();
+        if (run is not null) Post(new RunArrived(run));
+        if (mayWait) DoWork();
+        else Drain();
     }
 
     /// <summary>Shows a later record of a lookup to the shards, as a node sees the entries that are already in Kafka.</summary>
@@ -135,7 +157,24 @@ internal abstract class VirtualTimeNode
         return dueMs + Math.Max(0, (untilMs - dueMs) / Shard.SweepIntervalMs - 1) * Shard.SweepIntervalMs;
     }
 
-    private void Route(LogRecord record)
+    // Items, devices, global results and uploads that are read back let the outcome of a call affect other stations.
+    private bool HasIndependentStations(PipelineConfiguration pipeline) => pipeline.DeviceWindows.Count == 0 && !pipeline.Topics.Values.Any(
+        topic => pipeline.IsItemTopic(topic.Name) || (topic.OutputOf is not null && (topic.Scope == TopicScope.Global || loopedTopics.Contains(topic.Name))));
+
+    // Returns false if the run needs the outcomes of all earlier calls, and its own calls must not wait.
+    private bool JoinsWave(RoutedRun run)
+    {
+        if (run.Events.Records.Count == 0) return false;
+        foreach (ref readonly var record in run.Events.Records.Span)
+            if (record.Global) return false;
+        var isBusy = waiting.Count >= WaveCallsMax;
+        foreach (ref readonly var stationEvent in run.Events.Events.Span) isBusy |= waitingStations.Contains(stationEvent.Station);
+        if (isBusy || waiting.Count == 0) Drain();
+        foreach (ref readonly var stationEvent in run.Events.Events.Span) waitingStations.Add(stationEvent.Station.ToArray());
+        return true;
+    }
+
+    private RoutedRun? Route(LogRecord record)
     {
         var partition = record.Partition;
         var offset = record.Offset;
@@ -150,36 +189,55 @@ internal abstract class VirtualTimeNode
         }
 
         var next = nextOffsets.GetValueOrDefault(partition, offset);
-        if (offset < next) return;
+        if (offset < next) return null;
         nextOffsets[partition] = offset + 1;
         runs.Clear();
         oneRecord[0] = record;
         reader.Read(opening, next, oneRecord, offset + 1, offset + 1, runs);
-        Post(new RunArrived(runs.Single()));
+        return runs.Single();
     }
 
     private void Post(NodeMessage message) => work.Enqueue((message, null));
 
     private void Drain()
     {
+        for (DoWork(); waiting.Count > 0; DoWork())
+        {
+            wave = [.. waiting];
+            waiting.Clear();
+            wave.ForEach(Run);
+        }
+        waitingStations.Clear();
+    }
+
+    private void Run(ModuleCall call)
+    {
+        if (OnCall(call) is { } outcome) Post(new CallReturned(call.Id, outcome, true));
+        else running[call.Id] = (NowMs, call.Module.CallTimeoutMs);
+    }
+
+    private void DoWork()
+    {
         while (work.Count > 0 || items.Count > 0)
         {
             var next = work.Count > 0 ? work.Dequeue() : (Message: new MessageArrived(items.Dequeue()), Output: null);
             if (next.Output is not { } entry) Handle(next.Message!);
-            else Route(new LogRecord(
-                entry.Destination, nextOffsets.GetValueOrDefault(entry.Destination), NowMs, entry.Value, Origin: Header.OriginOf(entry)));
+            else if (Route(RecordOf(entry)) is { } run) Post(new RunArrived(run));
         }
     }
 
+    private LogRecord RecordOf(OutboxEntry entry) =>
+        new(entry.Destination, nextOffsets.GetValueOrDefault(entry.Destination), NowMs, entry.Value, Origin: Header.OriginOf(entry));
+
     private void Handle(NodeMessage message)
     {
-        Effects.Clear();
+        effects.Clear();
         events.Clear();
-        core.Handle(message, NowMs, Effects);
-        core.Settle(NowMs, Effects);
+        core.Handle(message, NowMs, effects);
+        core.Settle(NowMs, effects);
         core.TakeEvents(events);
         foreach (var happened in events) OnEvent(happened);
-        foreach (var effect in Effects) Execute(effect);
+        foreach (var effect in effects) Execute(effect);
     }
 
     private void Execute(NodeEffect effect)
@@ -193,9 +251,11 @@ internal abstract class VirtualTimeNode
             case SendOutputs send:
                 foreach (var entry in send.Entries) Send(send, entry);
                 break;
+            case BeginCall begin when RunsWaves:
+                waiting.Add(begin.Call);
+                break;
             case BeginCall begin:
-                if (OnCall(begin.Call) is { } outcome) Post(new CallReturned(begin.Call.Id, outcome, true));
-                else running[begin.Call.Id] = (NowMs, begin.Call.Module.CallTimeoutMs);
+                Run(begin.Call);
                 break;
             case Warn warn:
                 throw new InvalidOperationException(warn.Text);

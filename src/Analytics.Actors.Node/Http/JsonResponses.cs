@@ -51,6 +51,8 @@ internal static class JsonResponses
     public static (int Status, string Why) Explain(Exception failure) => failure switch
     {
         RequestRefusedException refused => (refused.Status, refused.Message),
+        BadHttpRequestException { StatusCode: StatusCodes.Status413PayloadTooLarge } large =>
+            (large.StatusCode, $"The request is too large. The limit is {NodeServer.RequestBytesMax >> 20} MB, which includes a pipeline with its tables."),
         BadHttpRequestException wrong => (wrong.StatusCode, wrong.Message),
         StoreUnavailableException unavailable =>
             (StatusCodes.Status503ServiceUnavailable, $"The database is unavailable: {unavailable.Message}"),

@@ -37,6 +37,8 @@ internal sealed class EndpointUnavailableException(string message, Exception? in
 /// </summary>
 internal sealed class NodeServer : IAsyncDisposable
 {
+    public const int RequestBytesMax = 4 * 1024 * 1024;
+
     // Requests in progress may finish, but an open browser connection must not delay the node's shutdown.
     private static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(2);
 
@@ -209,7 +211,7 @@ internal sealed class NodeServer : IAsyncDisposable
         {
             kestrel.AddServerHeader = false;
             kestrel.Limits.MaxConcurrentConnections = 256;
-            kestrel.Limits.MaxRequestBodySize = 4 * 1024 * 1024;
+            kestrel.Limits.MaxRequestBodySize = RequestBytesMax;
             kestrel.Limits.RequestHeadersTimeout = TimeSpan.FromSeconds(10);
             // gRPC rejects an oversized message by its length prefix and reports an error. Kestrel's limit would truncate the message
             // silently.

@@ -46,6 +46,10 @@ internal sealed class LocalModules : IAsyncDisposable
         return new LocalModules(loader, logging, modules);
     }
 
+    /// <summary>Loads the modules with all processes of their pools, for a command that runs many calls.</summary>
+    public static LocalModules LoadForMany(PipelineConfiguration pipeline, CodeOptions code, TextWriter error, Action<string>? warn = null) =>
+        Load(pipeline, code, error, pool => code.WorkersOf(pool) with { MemoryBytes = null }, warn);
+
     /// <summary>
     /// Waits until a module's code has loaded, and returns null. Otherwise it returns the reason, which includes a load that takes too
     /// long.

@@ -1,58 +1,66 @@
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Engine.Nodes;
-using Analytics.Actors.Engine.Shards;
+using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Workers;
 
 namespace Analytics.Actors.Node.Offline;
 
 /// <summary>
-/// Runs the calls of a vectorized module that one message has started as a group, and keeps each outcome until the observer asks for it. The observer
-/// still sees one call at a time, in the same order.
+/// Starts the ready calls of a module together, so that they run concurrently or as the groups of a vectorized module. It keeps each outcome until the
+/// observer asks for it, so the observer still sees one call at a time, in the same order.
 /// </summary>
-/// <param name="effects">The effects of the message that the runner is handling.</param>
-internal sealed class OfflineGroups(IReadOnlyList<NodeEffect> effects)
+/// <param name="ready">Returns the calls that the runner is passing to the observer.</param>
+internal sealed class OfflineGroups(Func<IEnumerable<ModuleCall>> ready) : IDisposable
 {
-    private readonly Dictionary<ModuleCall, CallOutcome> outcomes = new(ReferenceEqualityComparer.Instance);
+    private readonly Dictionary<ModuleCall, StartedCall> started = new(ReferenceEqualityComparer.Instance);
+    private readonly Dictionary<string, CallThreads> threads = [];
+
+    /// <summary>Returns the number of concurrent calls of a C# module.</summary>
+    public Func<ModuleConfiguration, int> ThreadCountOf { get; set; } = _ => 1;
 
     /// <summary>Returns the outcome of one attempt of a call.</summary>
     /// <param name="willRun">Tells whether the observer will also run another call of the same module. If null, it runs all of them.</param>
     /// <exception cref="OperationCanceledException"><paramref name="cancellation"/> ended the wait.</exception>
     public CallOutcome Run(IReadOnlyDictionary<string, IModule> modules, ModuleCall call, CancellationToken cancellation, Predicate<ModuleCall>? willRun = null)
     {
-        if (call.Module.MaxStations == 0 || !modules.TryGetValue(call.Module.Name, out var module)) return OfflineModules.Run(modules, call, cancellation);
-        if (outcomes.Remove(call, out var known)) return known;
-        var later = effects.OfType<BeginCall>().Select(begin => begin.Call).SkipWhile(other => !ReferenceEquals(other, call)).Skip(1);
-        List<ModuleCall> group = [call, .. later.Where(other => other.Module.Name == call.Module.Name && willRun?.Invoke(other) != false)];
-        if (group.Count == 1) return OfflineModules.Run(modules, call, cancellation);
-        foreach (var (member, outcome) in RunAll(module, group, cancellation)) outcomes[member] = outcome;
-        outcomes.Remove(call, out known);
-        return known;
+        if (!started.ContainsKey(call) && call.Module.HandlerOf is null && modules.TryGetValue(call.Module.Name, out var module))
+        {
+            var later = ready().SkipWhile(other => !ReferenceEquals(other, call)).Skip(1);
+            List<ModuleCall> group = [call, .. later.Where(other => other.Module.Name == call.Module.Name && willRun?.Invoke(other) != false)];
+            if (group.Count > 1) Start(module, group);
+        }
+        if (!started.TryGetValue(call, out var running)) return OfflineModules.Run(modules, call, cancellation);
+        running.Task.Wait(cancellation);
+        started.Remove(call);
+        // Measured time must not reach the output of an offline run.
+        return running.Task.Result with { DurationUs = 0 };
     }
 
-    private static List<(ModuleCall Call, CallOutcome Outcome)> RunAll(IModule module, List<ModuleCall> calls, CancellationToken cancellation)
+    /// <summary>Cancels the calls whose outcomes nobody has asked for.</summary>
+    public void Dispose()
     {
-        using var threads = module is IExecutorModule ? null : new CallThreads("offline", 1, _ => module, TimeProvider.System);
-        var executor = threads ?? ((IExecutorModule)module).Executor;
-        var finished = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        List<(ModuleCall, CallOutcome)> returned = [];
-        // An executor reports the calls of a vectorized module under its lock.
+        foreach (var executor in started.Values.Select(call => call.Executor).Distinct()) executor.Drop(started.ContainsKey);
+        foreach (var pool in threads.Values) pool.Dispose();
+    }
+
+    private void Start(IModule module, List<ModuleCall> calls)
+    {
+        var executor = (module as IExecutorModule)?.Executor ?? ThreadsOf(module, calls[0].Module);
+        var group = new Dictionary<ModuleCall, StartedCall>(calls.Count, ReferenceEqualityComparer.Instance);
+        foreach (var call in calls) started[call] = group[call] = new StartedCall(executor);
         executor.Enqueue(calls, (call, report) =>
         {
-            if (report.Outcome is not { } outcome) return;
-            // Measured time must not reach the output of an offline run.
-            returned.Add((call, outcome with { DurationUs = 0 }));
-            if (returned.Count == calls.Count) finished.SetResult();
+            if (report.Outcome is { } outcome) group[call].TrySetResult(outcome);
         });
-        try
-        {
-            finished.Task.Wait(cancellation);
-        }
-        catch (OperationCanceledException)
-        {
-            executor.Drop(calls.ToHashSet<ModuleCall>(ReferenceEqualityComparer.Instance).Contains);
-            throw;
-        }
+    }
 
-        return returned;
+    private CallThreads ThreadsOf(IModule module, ModuleConfiguration configured)
+    {
+        if (threads.TryGetValue(configured.Name, out var known)) return known;
+        return threads[configured.Name] = new CallThreads("offline", ThreadCountOf(configured), _ => module, TimeProvider.System);
+    }
+
+    private sealed class StartedCall(ICallExecutor executor) : TaskCompletionSource<CallOutcome>
+    {
+        public ICallExecutor Executor => executor;
     }
 }

@@ -30,10 +30,10 @@ internal sealed class OfflineRunner : VirtualTimeNode
     {
         this.pipeline = pipeline;
         this.observer = observer;
-        Groups = new OfflineGroups(Effects);
+        Groups = new OfflineGroups(() => ReadyCalls);
     }
 
-    /// <summary>Runs calls for the observer, with the ready calls of a vectorized module in one group.</summary>
+    /// <summary>Runs calls for the observer, with the ready calls of a module at once. Dispose it if it was used.</summary>
     public OfflineGroups Groups { get; }
 
     /// <summary>Applies a record of a source topic at the current virtual time.</summary>

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Node.Texts;
 
 namespace Analytics.Actors.Node.Tracing;
@@ -19,7 +20,9 @@ internal sealed class JsonValues(Stream input, string name, string advice, TextL
 {
     private const int ChunkBytes = 64 * 1024;
 
-    // The consumer of the record enforces the depth limit.
+    /// <summary>The consumer of a record enforces its own, lower limit. This one exists because parsing a document takes quadratic time in its depth.</summary>
+    public const int DepthMax = 1_024;
+
     private static readonly JsonReaderOptions Options = new() { MaxDepth = int.MaxValue };
 
     private byte[] buffer = new byte[ChunkBytes];
@@ -146,7 +149,11 @@ internal sealed class JsonValues(Stream input, string name, string advice, TextL
         var reader = new Utf8JsonReader(buffer.AsSpan(begin + scanned, end - begin - scanned), isEnded, state);
         var isWhole = false;
         while (!isWhole && reader.Read())
+        {
+            if (reader.CurrentDepth >= DepthMax)
+                throw new TraceInputException($"{name}:{line}: the value is nested too deeply. A record has at most {RecordSplitter.DepthMax} levels");
             isWhole = reader.CurrentDepth == 0 && reader.TokenType is not (JsonTokenType.StartObject or JsonTokenType.StartArray);
+        }
         scanned += (int)reader.BytesConsumed;
         state = reader.CurrentState;
         return isWhole;

@@ -27,7 +27,7 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
         "Each line must be {\"topic\", \"value\" or \"raw\" (base64), \"partition\", \"offset\", \"timestamp\", \"key\"}, {\"advance\": ms} or {\"answer\": "
             + "{\"module\", \"station\", \"result\" or \"error\"}}. The output of kcat -J is also accepted";
 
-    private static readonly JsonDocumentOptions Deep = new() { MaxDepth = int.MaxValue };
+    private static readonly JsonDocumentOptions Deep = new() { MaxDepth = JsonValues.DepthMax };
     private static readonly string[] Own = ["topic", "partition", "offset", "timestamp", "ago", "key", "rawKey", "headers", "value", "raw", "origin"];
     private static readonly string[] Kcat =
     [
@@ -124,13 +124,13 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
         writer.WriteEndArray();
     }
 
-    // Returns null if the value is not JSON or would be read as a tombstone. JSON strings contain no raw line breaks, so replacing them is safe.
+    // Returns null if the value is not JSON, is too deep for a line, or would be read as a tombstone. JSON strings contain no raw line breaks.
     private static byte[]? OneLine(ReadOnlySpan<byte> value)
     {
         if (!Utf8.IsValid(value) || value.IsEmpty || value[0] <= ' ' || value[^1] <= ' ' || value.SequenceEqual("null"u8)) return null;
         try
         {
-            var reader = new Utf8JsonReader(value, new JsonReaderOptions { MaxDepth = int.MaxValue });
+            var reader = new Utf8JsonReader(value, new JsonReaderOptions { MaxDepth = JsonValues.DepthMax / 2 });
             while (reader.Read())
             {
                 // Reading to the end validates the whole value.

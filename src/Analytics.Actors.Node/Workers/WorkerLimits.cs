@@ -6,6 +6,9 @@ namespace Analytics.Actors.Node.Workers;
 /// low on memory.</param>
 internal sealed record WorkerLimits(int Processes, int Threads, long? MemoryBytes = null)
 {
+    /// <summary>The number of concurrent calls in all processes.</summary>
+    public int Calls => Processes * Threads;
+
     /// <summary>The threads that numerical libraries may use for a call. A copy keeps this share of the processors, so that it computes alike.</summary>
     public int NativeThreads { get; init; } = Math.Max(1, Environment.ProcessorCount / (Processes * Threads));
 

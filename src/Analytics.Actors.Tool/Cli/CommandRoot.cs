@@ -34,6 +34,7 @@ internal static class CommandRoot
     {
         if (workshop is null && WorkshopTool.Forward(args) is { } exitCode) return exitCode;
         ModuleConsole.Install();
+        if (args is ["trace" or "evaluate" or "export" or "recompute", ..] or ["modules", "try", ..]) args = StandardOutput.Reserve(args);
         using var signals = new StopSignals(ignoresInterrupts: args.Contains(SelfLauncher.UntilInputEnds));
         return await RunAsync(args, CliContext.Default, Console.Out, Console.Error, signals.Stop, workshop).ConfigureAwait(false);
     }
@@ -43,7 +44,8 @@ internal static class CommandRoot
     {
         FleetFiles.ReadTable = (path, key, warnings) => FleetTableFile.Read(path, key, new FileSettings { Warnings = warnings });
         var root = Root(context, workshop);
-        var parsed = root.Parse(args);
+        // By default, an argument that begins with @ names a file of further arguments.
+        var parsed = root.Parse(args, new ParserConfiguration { ResponseFileTokenReplacer = null });
         // A command line that is being completed is unfinished, so its parse errors are ignored.
         var isCompleted = root.Directives.OfType<SuggestDirective>().Any(suggest => parsed.GetResult(suggest) is not null);
         var wrong = UsageErrors.Of(parsed);

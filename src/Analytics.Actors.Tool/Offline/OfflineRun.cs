@@ -45,6 +45,7 @@ internal static class OfflineRun
         }
         finally
         {
+            runner?.Groups.Dispose();
             progress.Clear();
         }
 
@@ -58,7 +59,11 @@ internal static class OfflineRun
     private static OfflineRunner Start(PastRecords past, IOfflineObserver observer, long startMs)
     {
         var realTimeMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
-        var runner = new OfflineRunner(past.Pipeline, observer, startMs, skipsIdleWork: true, divertsViewItems: past.DivertsViewItems, realTimeMs: realTimeMs);
+        var runner = new OfflineRunner(past.Pipeline, observer, startMs, skipsIdleWork: true, divertsViewItems: past.DivertsViewItems, realTimeMs: realTimeMs)
+        {
+            RunsWaves = true,
+        };
+        runner.Groups.ThreadCountOf = module => past.Code.WorkersOf(module.Pool).Calls;
         foreach (var line in past.LookupRecords) line.ReadAheadIn(runner);
         return runner;
     }

@@ -20,7 +20,7 @@ internal static class Recomputation
         RecomputeRequest request, KafkaRecordSource source, CodeOptions code, RecomputeSpool<SpooledUpload> uploads, TextWriter error,
         CancellationToken cancellation)
     {
-        await using var modules = LocalModules.Load(request.Pipeline, code, error, warn: ConversionLoss.Only(error.WriteLine));
+        await using var modules = LocalModules.LoadForMany(request.Pipeline, code, error, warn: ConversionLoss.Only(error.WriteLine));
         foreach (var enabled in request.Pipeline.Callables)
             await RequireCodeAsync(enabled.Name, modules.ByName.GetValueOrDefault(enabled.Name), code, cancellation).ConfigureAwait(false);
 

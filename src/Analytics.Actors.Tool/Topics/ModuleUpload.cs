@@ -38,10 +38,10 @@ internal sealed record ModuleUpload(
     /// <summary>The value that a batch handler returned, or null if the record has a standard format.</summary>
     public JsonObject? Payload { get; init; }
 
-    int ITailItem.Count => Payload is null ? Results.Count : 1;
+    public int Count => Math.Max(1, Results.Count);
 
-    // A batch id ends with the offset of its record, or with another number that grows.
-    long ITailItem.Sequence => long.TryParse(Batch.AsSpan((Batch?.LastIndexOf(':') ?? -1) + 1), CultureInfo.InvariantCulture, out var number) ? number : 0;
+    /// <summary>Orders the uploads of one millisecond. A batch id ends with the offset of its record, or with another number that grows.</summary>
+    public long Sequence => long.TryParse(Batch.AsSpan((Batch?.LastIndexOf(':') ?? -1) + 1), CultureInfo.InvariantCulture, out var number) ? number : 0;
 
     /// <summary>The number of results beyond the requested limit.</summary>
     public int Omitted { get; init; }
@@ -147,8 +147,7 @@ internal sealed record ModuleUpload(
 
     private static JsonObject WithoutStationId(JsonObject result)
     {
-        var own = result.DeepClone().AsObject();
-        own.Remove(Station);
-        return own;
+        result.Remove(Station);
+        return result;
     }
 }

@@ -15,9 +15,6 @@ internal interface ITailItem
 
     /// <summary>The number of results or records that the item contributes to the requested count.</summary>
     int Count { get; }
-
-    /// <summary>Orders the items that were written in the same millisecond.</summary>
-    long Sequence => 0;
 }
 
 /// <summary>
@@ -33,11 +30,11 @@ internal sealed class TopicTail<T>(
 {
     // Limits the search for a station that rarely appears. Scanning more records would take minutes.
     public const int ScannedMax = 100_000;
-    private const int FirstStep = 20, StepGrowth = 8;
+    private const int FirstStep = 20, StepGrowth = 8, BufferBytes = 32 * 1024 * 1024, RecordOverheadBytes = 256;
 
     // Several producers write to a partition, so its timestamps are only roughly in order.
     private const long DisorderMs = 60_000;
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(30);
 
     private readonly PositionLookup lookup = new(kafka, $"{group}.{role}", timeout: TimeSpan.FromSeconds(5));
     private readonly Channel<T> incoming = Channel.CreateUnbounded<T>();
@@ -45,6 +42,7 @@ internal sealed class TopicTail<T>(
     private readonly AclErrors rights = new();
     private readonly SchemaDecoder? schemas = SchemaDecoder.For(kafka, null, _ => { }, TimeProvider.System);
     private DataConsumer? consumer;
+    private long readCount;
 
     /// <summary>True if the scan stopped before the start of the topic, so older records may still match.</summary>
     public bool IsTruncated => tails.Exists(tail => tail.From > tail.Low && tail.Count == 0);
@@ -62,27 +60,20 @@ internal sealed class TopicTail<T>(
     public bool IsEmpty => tails.TrueForAll(tail => tail.Low == tail.High);
 
     /// <summary>
-    /// Returns the newest items, newest first, whose counts add up to at least <paramref name="least"/> if the topic has that many. Returns
-    /// null if the topic does not exist.
+    /// Passes on the newest items of each partition, whose counts add up to at least <paramref name="least"/> if it has that many. The items come in no
+    /// particular order, and one at a time. Returns false if the topic does not exist.
     /// </summary>
     /// <param name="sinceMs">The scan ends at the first offset with this time. Null scans back to the start of the topic.</param>
     /// <param name="untilMs">The scan begins shortly after this time, so the caller must still filter. Null begins at the end of the
     /// topic.</param>
     /// <exception cref="TopicException">This user is not authorized to read the topic.</exception>
     /// <exception cref="BrokerUnavailableException">The brokers do not respond in time.</exception>
-    public async Task<IReadOnlyList<T>?> NewestAsync(int least, CancellationToken cancellation, long? sinceMs = null, long? untilMs = null)
+    public async Task<bool> ScanAsync(int least, Action<T> take, CancellationToken cancellation, long? sinceMs = null, long? untilMs = null)
     {
-        if (!await OpenAsync(sinceMs, untilMs, cancellation).ConfigureAwait(false)) return null;
-        for (var step = Math.Max(FirstStep, least); ; step = Math.Min(step * StepGrowth, ScannedMax))
-        {
-            // Any single partition may contain all of the newest items.
-            var incomplete = tails.Where(tail => tail.Count < least && tail.From > tail.Low && tail.High - tail.From < ScannedMax).ToList();
-            if (incomplete.Count == 0) break;
-            await Task.WhenAll(incomplete.Select(tail => ReadBackAsync(tail, step))).WaitAsync(cancellation).ConfigureAwait(false);
-        }
-
-        return [.. tails.SelectMany(tail => tail.Found)
-            .OrderByDescending(found => (found.Place.TimeMs, found.Sequence)).ThenByDescending(found => found.Place)];
+        if (!await OpenAsync(sinceMs, untilMs, cancellation).ConfigureAwait(false)) return false;
+        // Any single partition may contain all of the newest items.
+        await Task.WhenAll(tails.Select(tail => ReadBackAsync(tail, least, take, cancellation))).ConfigureAwait(false);
+        return true;
     }
 
     /// <summary>Yields all items of the opened range, oldest first. The items of a partition stay in log order.</summary>
@@ -103,11 +94,11 @@ internal sealed class TopicTail<T>(
 
         async IAsyncEnumerable<T> ReadForwardAsync(PartitionTail tail)
         {
-            var step = Math.Max(FirstStep, ScannedMax / tails.Count);
-            for (var offset = tail.Low; offset < tail.High; offset += step)
+            for (var offset = tail.Low; offset < tail.High;)
             {
-                var reading = ReadAsync(tail, offset, Math.Min(offset + step, tail.High));
-                foreach (var item in await reading.WaitAsync(cancellation).ConfigureAwait(false)) yield return item;
+                List<T> found = [];
+                offset = await ReadAsync(tail, offset, tail.High, BufferBytes / tails.Count, found.Add, cancellation).ConfigureAwait(false);
+                foreach (var item in found) yield return item;
             }
         }
     }
@@ -138,7 +129,7 @@ internal sealed class TopicTail<T>(
         return true;
     }
 
-    /// <summary>Yields the items that arrive after the scan of <see cref="NewestAsync"/>, until cancellation.</summary>
+    /// <summary>Yields the items that arrive after the scan of <see cref="ScanAsync"/>, until cancellation.</summary>
     public IAsyncEnumerable<T> FollowAsync(CancellationToken cancellation)
     {
         foreach (var tail in tails) Follow(tail.Partition, tail.High);
@@ -163,39 +154,59 @@ internal sealed class TopicTail<T>(
         }
     }
 
-    private async Task ReadBackAsync(PartitionTail tail, int step)
+    private async Task ReadBackAsync(PartitionTail tail, int least, Action<T> take, CancellationToken cancellation)
     {
-        var from = Math.Max(tail.Low, tail.From - step);
-        var found = await ReadAsync(tail, from, tail.From).ConfigureAwait(false);
-        tail.From = from;
-        tail.Found.AddRange(found);
-        tail.Count += found.Sum(wanted => wanted.Count);
+        while (tail.Count < least && tail.From > tail.Low && tail.High - tail.From < ScannedMax)
+        {
+            // A record can have one result or thousands, so the records so far show how many more are needed.
+            var scanned = tail.High - tail.From;
+            var needed = tail.Count == 0 ? ScannedMax : (least - tail.Count) * scanned / tail.Count;
+            var step = Math.Max(FirstStep, Math.Min(Math.Min(needed + 1, scanned * StepGrowth), ScannedMax - scanned));
+            var from = Math.Max(tail.Low, tail.From - step);
+            await ReadAsync(tail, from, tail.From, long.MaxValue, Take, cancellation).ConfigureAwait(false);
+            tail.From = from;
+        }
+
+        void Take(T item)
+        {
+            tail.Count += item.Count;
+            take(item);
+        }
     }
 
-    private async Task<List<T>> ReadAsync(PartitionTail tail, long from, long until)
+    /// <summary>Reads a range, or as much of it as has about this many bytes. Returns the offset at which to continue.</summary>
+    private async Task<long> ReadAsync(PartitionTail tail, long from, long until, long bytesMax, Action<T> take, CancellationToken cancellation)
     {
-        List<T> found = [];
+        var isTrimmed = false;
         var sink = new RangeSink(schemas, from, until, (record, headers) =>
         {
-            if (read(record, headers) is { } wanted) found.Add(wanted);
-        }, () => WasTrimmed = true);
-        await consumer!.Assign(tail.Partition, from, sink).ConfigureAwait(false);
-        try
+            Interlocked.Increment(ref readCount);
+            if (read(record, headers) is { } wanted) take(wanted);
+        }, () => isTrimmed = true) { BytesLeft = bytesMax };
+        await consumer!.Assign(tail.Partition, from, sink).WaitAsync(cancellation).ConfigureAwait(false);
+        // All partitions share one thread, so a record of any partition shows that the brokers respond.
+        var ended = Task.WhenAny(sink.Done, consumer.Completion);
+        for (var countBefore = -1L; !ended.IsCompleted;)
         {
-            await sink.Done.WaitAsync(Limit).ConfigureAwait(false);
+            if (countBefore == Interlocked.Read(ref readCount))
+                throw new BrokerUnavailableException($"Cannot read {tail.Partition}: no records were received for {SilenceMax.TotalSeconds:0} s.");
+            countBefore = Interlocked.Read(ref readCount);
+            await ((Task)ended.WaitAsync(SilenceMax, cancellation)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            cancellation.ThrowIfCancellationRequested();
         }
-        catch (TimeoutException)
-        {
-            throw new BrokerUnavailableException($"Cannot read {tail.Partition} within {Limit.TotalSeconds:0} s.");
-        }
-
+        await ended.Unwrap().ConfigureAwait(false);
         if (rights.All.GetValueOrDefault(tail.Partition.ToString()) is { } refused)
             throw new TopicException($"This user is not authorized to read {tail.Partition}: {refused}");
         await consumer.Unassign(tail.Partition).ConfigureAwait(false);
-        return found;
+        var next = await sink.Done.ConfigureAwait(false);
+        if (!isTrimmed) return next;
+        WasTrimmed = true;
+        var first = await lookup.FindAsync(tail.Partition, new StartPosition(StartKind.Earliest)).WaitAsync(cancellation).ConfigureAwait(false);
+        // A re-created topic has none of the range's records.
+        return first > next ? first : until;
     }
 
-    /// <summary>The offset range of one partition, and the items read from its end so far.</summary>
+    /// <summary>The offset range of one partition, and the count of the items read from its end so far.</summary>
     private sealed class PartitionTail(TopicPartition partition, long low, long high)
     {
         public TopicPartition Partition => partition;
@@ -204,7 +215,6 @@ internal sealed class TopicTail<T>(
 
         /// <summary>The offset from which all records have been read.</summary>
         public long From { get; set; } = high;
-        public List<T> Found { get; } = [];
         public int Count { get; set; }
     }
 
@@ -212,9 +222,12 @@ internal sealed class TopicTail<T>(
     private sealed class RangeSink(
         SchemaDecoder? schemas, long from, long to, Action<LogRecord, IReadOnlyList<RecordHeader>> take, Action? lost = null) : IRecordSink
     {
-        private readonly TaskCompletionSource done = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private readonly TaskCompletionSource<long> done = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public Task Done => done.Task;
+        /// <summary>Completes with the offset at which the sink has stopped.</summary>
+        public Task<long> Done => done.Task;
+
+        public long BytesLeft { get; set; } = long.MaxValue;
 
         public bool WantsHeaders => true;
 
@@ -223,11 +236,12 @@ internal sealed class TopicTail<T>(
             foreach (var (record, headers) in Plain(records.Records).Zip(records.Headers!))
             {
                 if (record.Offset >= from && record.Offset < to && !done.Task.IsCompleted) take(record, headers);
+                BytesLeft -= record.Value.Length + RecordOverheadBytes;
             }
 
             var last = records.Records[^1].Offset;
             records.Release();
-            if (last >= to - 1) done.TrySetResult();
+            if (last >= to - 1 || (BytesLeft <= 0 && last >= from)) done.TrySetResult(Math.Min(last + 1, to));
         }
 
         // If the schema registry does not respond, the values stay undecoded.
@@ -253,13 +267,13 @@ internal sealed class TopicTail<T>(
 
         public void OnSkipped(TopicPartition partition, long next)
         {
-            if (next >= to) done.TrySetResult();
+            if (next >= to) done.TrySetResult(to);
         }
 
         public void OnOutOfRange(TopicPartition partition, long position)
         {
             lost?.Invoke();
-            done.TrySetResult();
+            done.TrySetResult(position);
         }
     }
 }

@@ -127,7 +127,10 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
     public async Task<JsonNode?> PostAsync(string path, JsonObject body, CancellationToken cancellation)
     {
         using var content = new StringContent(body.ToJsonString(), Encoding.UTF8, new MediaTypeHeaderValue("application/json"));
-        return await SendAsync(() => http.PostAsync(path, content, cancellation), cancellation).ConfigureAwait(false);
+        // A node closes the connection after it has refused a body for its size, and a client that is still sending would not get the reason.
+        using var request = new HttpRequestMessage(HttpMethod.Post, path) { Content = content };
+        request.Headers.ExpectContinue = content.Headers.ContentLength > NodeServer.RequestBytesMax;
+        return await SendAsync(() => http.SendAsync(request, cancellation), cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Copies a large response to a stream, and returns an empty object. The timeout applies only until the response begins.</summary>

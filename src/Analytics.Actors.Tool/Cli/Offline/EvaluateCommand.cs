@@ -113,7 +113,7 @@ internal sealed class EvaluateCommand(Func<DataSetEvaluation, InvocationConfigur
         var error = parse.InvocationConfiguration.Error;
         var past = await source.OpenAsync(parse, names, cancellation).ConfigureAwait(false);
         foreach (var name in names) CheckModule(past.Pipeline, name);
-        await using var code = LocalModules.Load(past.Pipeline, past.Code, error);
+        await using var code = LocalModules.LoadForMany(past.Pipeline, past.Code, error);
         var (stateful, stateless) = await code.FindStateUseAsync(cancellation).ConfigureAwait(false);
         var options = new BacktestOptions(names)
         {

@@ -58,7 +58,7 @@ internal sealed class ExportCommand
         var pipeline = past.Pipeline;
         // The model that the examples will train usually does not exist yet, so the module's code and files are not loaded.
         var withCode = OfflineModules.HasReader(pipeline, name) ? pipeline : OfflineModules.Without(pipeline, name);
-        await using var modules = LocalModules.Load(withCode, past.Code, error);
+        await using var modules = LocalModules.LoadForMany(withCode, past.Code, error);
         var (stateful, stateless) = await modules.FindStateUseAsync(cancellation).ConfigureAwait(false);
         var count = 0L;
         var note = "";

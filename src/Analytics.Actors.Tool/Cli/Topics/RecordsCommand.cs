@@ -74,7 +74,8 @@ internal sealed class RecordsCommand
         CancellationToken cancellation)
     {
         await using var tail = TailOf(target, topic, take);
-        var newest = await tail.NewestAsync(most, cancellation, sinceMs).ConfigureAwait(false) ?? throw target.NoTopic(topic, tail.Topics);
+        List<RecordLine> newest = [];
+        if (!await tail.ScanAsync(most, newest.Add, cancellation, sinceMs).ConfigureAwait(false)) throw target.NoTopic(topic, tail.Topics);
         if (newest.Count == 0) await error.WriteLineAsync(ExplainEmpty(tail, topic, sinceMs, tail.IsTruncated)).ConfigureAwait(false);
         else if (newest.Count < most && tail.HasOlder)
             await error.WriteLineAsync($"Only the latest records of {topic} were searched. Older ones may match too.").ConfigureAwait(false);

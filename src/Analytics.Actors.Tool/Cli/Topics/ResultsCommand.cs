@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Kafka;
@@ -83,37 +84,34 @@ internal sealed class ResultsCommand
         var asJson = parse.GetValue(json);
         var range = times.Read(parse, target.Pipeline.TimeZone, TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds());
         var most = limit.Read(parse) ?? (range.SinceMs is null ? DefaultLimit : LimitMax);
-        await using var reader = new TopicTail<ModuleUpload>(
-            target.Kafka, target.Group, "results", configured.OutputTopic,
-            (record, headers) => range.Contains(record.TimestampMs)
-                && record with { Value = ResultRows.ToSingle(record.Value, FetchedRecord.Find(headers, Header.Row)) } is var standard
-                && ModuleUpload.Read(standard, FetchedRecord.Find(headers, Header.Batch), FetchedRecord.Find(headers, Header.Revision)) is { } upload
-                && upload.IsRecomputed == isRecomputed
-                ? only is null ? upload : upload.Of(only)
-                : null);
-        var newest = await reader.NewestAsync(most, cancellation, range.SinceMs, range.UntilMs).ConfigureAwait(false);
-        var shown = Cut(newest ?? [], most);
+        var repeats = new RepeatFilter();
+        // The scan goes back in steps, so it can meet a repeat before its original. Null after the scan.
+        HashSet<string>? scanned = [];
+        await using var reader = new TopicTail<ModuleUpload>(target.Kafka, target.Group, "results", configured.OutputTopic, Read);
+        var newest = new NewestUploads(most);
+        var hasTopic = await reader.ScanAsync(most, newest.Add, cancellation, range.SinceMs, range.UntilMs).ConfigureAwait(false);
+        scanned = null;
+        var shown = newest.ToList();
         var failures = isRecomputed ? [] : await FailingAsync(target, configured.Name, only, most, cancellation).ConfigureAwait(false);
         foreach (var (timeMs, failing, reason) in failures.Where(failure => range.Contains(failure.TimeMs)))
             await output.WriteLineAsync(asJson
                 ? Json(Line(timeMs, null, 1, failing, "failed", null, reason))
                 : Visible($"{RecordTimestamp.Format(timeMs)}  {failing}  failed: {reason}")).ConfigureAwait(false);
-        if (shown.Count == 0 && newest is not null && (range.IsLimited || isRecomputed))
+        if (shown.Count == 0 && hasTopic && (range.IsLimited || isRecomputed))
             await error.WriteLineAsync(ExplainEmptyRange(configured, only, range, isRecomputed, reader.IsTruncated)).ConfigureAwait(false);
         else if (shown.Count == 0)
-            await error.WriteLineAsync(HelpText.AsTyped(ExplainEmpty(target, configured, only, newest is null, reader.IsTruncated)))
+            await error.WriteLineAsync(HelpText.AsTyped(ExplainEmpty(target, configured, only, !hasTopic, reader.IsTruncated)))
                 .ConfigureAwait(false);
-        foreach (var upload in isFollowed ? shown.Reverse() : shown) await WriteAsync(upload).ConfigureAwait(false);
+        foreach (var upload in isFollowed ? Enumerable.Reverse(shown) : shown) await WriteAsync(upload).ConfigureAwait(false);
         await output.FlushAsync(cancellation).ConfigureAwait(false);
-        if (range.SinceMs is not null && limit.Read(parse) is null && shown is [.., var oldest]
-            && (reader.HasOlder || shown.Count < newest!.Count || oldest.Omitted > 0))
+        if (range.SinceMs is not null && limit.Read(parse) is null && shown is [.., var oldest] && (reader.HasOlder || newest.HasOlder))
         {
             await error.WriteLineAsync($"The time range may have more results than one call prints. To see earlier ones, pass --until "
                 + $"{DateTimeOffset.FromUnixTimeMilliseconds(oldest.Place.TimeMs + 1):yyyy-MM-dd'T'HH:mm:ss.fff'Z'}.")
                 .ConfigureAwait(false);
         }
 
-        if (!isFollowed || newest is null) return newest is null ? CommandRoot.Failed : CommandRoot.Done;
+        if (!isFollowed || !hasTopic) return hasTopic ? CommandRoot.Done : CommandRoot.Failed;
         try
         {
             await foreach (var upload in reader.FollowAsync(cancellation).ConfigureAwait(false))
@@ -128,6 +126,18 @@ internal sealed class ResultsCommand
         }
 
         return CommandRoot.Done;
+
+        ModuleUpload? Read(LogRecord record, IReadOnlyList<RecordHeader> headers)
+        {
+            var isInOrder = repeats.TryAdd(record.Partition.Topic, record.Origin);
+            if (!range.Contains(record.TimestampMs)) return null;
+            var isFirstCopy = record.Origin is not { } origin || (scanned?.Add(origin) ?? isInOrder);
+            if (!isFirstCopy) return null;
+            var standard = record with { Value = ResultRows.ToSingle(record.Value, FetchedRecord.Find(headers, Header.Row)) };
+            var upload = ModuleUpload.Read(standard, FetchedRecord.Find(headers, Header.Batch), FetchedRecord.Find(headers, Header.Revision));
+            if (upload?.IsRecomputed != isRecomputed) return null;
+            return only is null ? upload : upload.Of(only);
+        }
 
         async Task WriteAsync(ModuleUpload upload)
         {
@@ -149,20 +159,6 @@ internal sealed class ResultsCommand
         return (all.FirstOrDefault(line => Text(line!["module"]) == module)?["failing"] as JsonArray ?? [])
             .Select(call => ((long)Number(call!["time"]), Text(call["station"]), Text(call["reason"])))
             .Where(call => only is null || call.Item2 == only).Take(most);
-    }
-
-    // Returns the newest uploads that together have this many results. The last upload may be truncated.
-    private static IReadOnlyList<ModuleUpload> Cut(IReadOnlyList<ModuleUpload> uploads, int results)
-    {
-        List<ModuleUpload> cut = [];
-        foreach (var upload in uploads)
-        {
-            if (results <= 0) break;
-            cut.Add(upload with { Results = [.. upload.Results.Take(results)], Omitted = Math.Max(0, upload.Results.Count - results) });
-            results -= Math.Max(1, upload.Results.Count);
-        }
-
-        return cut;
     }
 
     private static string ExplainEmptyRange(

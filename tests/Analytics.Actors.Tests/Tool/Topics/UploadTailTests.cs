@@ -26,6 +26,8 @@ public class UploadTailTests
 
         await using var tail = new TopicTail<ModuleUpload>(options, "test", "results", "OUT",
             (record, headers) => ModuleUpload.Read(record, FetchedRecord.Find(headers, "aa-batch"), FetchedRecord.Find(headers, "aa-revision")));
-        (await tail.NewestAsync(3, default))!.Select(upload => $"{upload.Batch}/{upload.Revision}").ShouldBe(["T:0:10/2", "T:0:10/1", "T:0:9/1"]);
+        var newest = new NewestUploads(3);
+        (await tail.ScanAsync(3, newest.Add, default)).ShouldBeTrue();
+        newest.ToList().Select(upload => $"{upload.Batch}/{upload.Revision}").ShouldBe(["T:0:10/2", "T:0:10/1", "T:0:9/1"]);
     }
 }
