@@ -118,6 +118,7 @@ internal static class ModuleAssembly
     private static IModule Construct(Type type, CSharpCode code, ModuleServices services, List<string>? unused)
     {
         using var output = ModuleScope.Enter(services.Log, station: null);
+        using var reflection = ModuleScope.EnterReflection(type);
         var adapt = AdapterOf(type, code);
         var constructor = new ModuleConstructor(type, code, services);
         var create = constructor.Bind(unused);

@@ -323,7 +323,7 @@ internal sealed class ModuleLoader(
         var runsInWorker = limits.IsRehearsal && CSharpWorker.IsSupported && !ModuleAssembly.NeedsApplication(csharp, Services);
         if (!runsInWorker) return await ConstructAsync(module, csharp, Services with { Log = log }, onWarning).ConfigureAwait(false);
         // As in the node, all calls share one instance.
-        var threads = limits.Processes * limits.Threads;
+        var threads = limits.Calls;
         return new WorkerModule(module, workers => CSharpWorker.Start(csharp, threads, workers), new WorkerLimits(1, threads), log, time);
     }
 

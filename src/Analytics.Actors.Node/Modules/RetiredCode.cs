@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Reflection;
 using System.Reflection.Metadata;
 using System.Runtime.Loader;
@@ -16,12 +17,16 @@ internal static class RetiredCode
     private static readonly TimeSpan CollectionPause = TimeSpan.FromMilliseconds(250);
     private static long collections;
 
-    public static Task DisposeAsync(IModule module, Action<Exception>? report, WorkerLog? log = null) => ModuleInstances.InstanceOf(module) switch
+    public static Task DisposeAsync(IModule module, Action<Exception>? report, WorkerLog? log = null)
     {
-        IAsyncDisposable instance => RunAsync(() => instance.DisposeAsync().AsTask().GetAwaiter().GetResult(), report, log),
-        IDisposable instance => RunAsync(instance.Dispose, report, log),
-        _ => Task.CompletedTask,
-    };
+        return ModuleInstances.InstanceOf(module) is IAsyncDisposable or IDisposable ? RunAsync(Dispose, report, log) : Task.CompletedTask;
+
+        void Dispose()
+        {
+            using var reflection = ModuleScope.EnterReflection(ModuleInstances.TypeOf(module));
+            ModuleInstances.DisposeAsync(module).AsTask().GetAwaiter().GetResult();
+        }
+    }
 
     /// <summary>Disposes the remaining instances of a type, of which there is at least one, and unloads its assemblies.</summary>
     public static Task UnloadAsync(IReadOnlyList<IModule> instances, Action<Exception>? report = null, WorkerLog? log = null) =>
@@ -32,8 +37,9 @@ internal static class RetiredCode
         BackgroundExceptions.Catch(context, report);
         await Task.WhenAll(instances.Select(instance => DisposeAsync(instance, report, log))).ConfigureAwait(false);
         await RunAsync(context.Unload, report, log).ConfigureAwait(false);
-        // The serializer caches every type that it has seen, such as settings and states. Only its handler for hot reload clears that cache.
-        foreach (var handler in typeof(JsonSerializer).Assembly.GetCustomAttributes<MetadataUpdateHandlerAttribute>())
+        // These libraries cache every type that they have seen, such as settings and states. Only their handlers for hot reload clear the caches.
+        Assembly[] caching = [typeof(JsonSerializer).Assembly, typeof(TypeDescriptor).Assembly];
+        foreach (var handler in caching.SelectMany(library => library.GetCustomAttributes<MetadataUpdateHandlerAttribute>()))
             handler.HandlerType.GetMethod("ClearCache", BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic)?.Invoke(null, [null]);
         _ = CollectAsync(new WeakReference(context, trackResurrection: true));
     }

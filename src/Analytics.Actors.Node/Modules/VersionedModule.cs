@@ -10,6 +10,8 @@ internal sealed class VersionedModule(IModule module, string version, WorkerLog?
     // The input of a handler has the batch id in the place of the station.
     private readonly bool isHandler = module is IModuleAdapter && HandlerModule.IsHandlerName(module.Name);
 
+    private readonly Type userType = ModuleInstances.TypeOf(module);
+
     public IModule Code => module;
 
     public string Name => module.Name;
@@ -24,6 +26,7 @@ internal sealed class VersionedModule(IModule module, string version, WorkerLog?
     public async ValueTask<ModuleResult> CallAsync(ModuleInput input, CancellationToken cancellation)
     {
         using var scope = ModuleScope.Enter(log, isHandler ? null : input.Station);
+        using var reflection = ModuleScope.EnterReflection(userType);
         try
         {
             var result = await module.CallAsync(input, cancellation).ConfigureAwait(false);

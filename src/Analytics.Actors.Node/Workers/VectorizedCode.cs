@@ -34,6 +34,7 @@ internal static class VectorizedCode
         if (Unwrap(module) is not VectorizedModule code) return await CallEachAsync(module, inputs, cancellation).ConfigureAwait(false);
         var version = (module as IVersionedModule)?.Version;
         using var scope = ModuleScope.Enter((module as IVersionedModule)?.Log, inputs is [var only] ? only.Station : null);
+        using var reflection = ModuleScope.EnterReflection(ModuleInstances.TypeOf(code));
         StationOutcomes outcomes;
         try
         {

@@ -171,7 +171,11 @@ class Coroutines:
             self._channel.write(RETURNED, self._waiting.popleft()[0])
 
     def _start(self, number: int, call: Callable[[], Any], trace: Optional[str]) -> None:
-        task = self._context.run(self.loop.create_task, self._run(number, call, trace))
+        # Importing asyncio is slow, and most modules do not need it.
+        import asyncio
+
+        # The constructor bypasses the module's task factory. An eager one would finish the call before the task is registered.
+        task = self._context.run(asyncio.Task, self._run(number, call, trace), loop=self.loop)
         self._tasks[number] = task
         # A task that is canceled before its first step never runs its coroutine.
         task.add_done_callback(lambda _: self._reply(number, ERROR, b"CancelledError", 0.0))

@@ -1,3 +1,4 @@
+using System.Runtime.Loader;
 using System.Text;
 using Analytics.Actors.Core.Modules;
 
@@ -36,11 +37,20 @@ internal sealed class ModuleScope : IDisposable
         return scope;
     }
 
+    /// <summary>
+    /// Lets the framework find a module's types by their names, as <c>TypeDescriptor</c> does. It would otherwise search only the node's assemblies.
+    /// </summary>
+    /// <returns>Null for a type of the node or of the embedding application.</returns>
+    public static AssemblyLoadContext.ContextualReflectionScope? EnterReflection(Type type) =>
+        type.IsCollectible ? AssemblyLoadContext.EnterContextualReflection(type.Assembly) : null;
+
     /// <summary>Runs code of the node that writes to the log. The console would otherwise take that for output of the module.</summary>
     public static void RunOutside(Action write)
     {
         var current = Current;
         Ambient.Value = null;
+        // A timer of the logger would keep the module's code from unloading.
+        using var reflection = AssemblyLoadContext.EnterContextualReflection(null);
         try
         {
             write();

@@ -1,6 +1,7 @@
 using System.Collections;
 using System.ComponentModel;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 
@@ -17,6 +18,7 @@ internal sealed class DictionaryReader(Type concrete, Type keyType, Elements val
     {
         if (value.ValueKind != JsonValueKind.Object) throw BindingException.WrongType(value, Type);
         var entries = (IDictionary)Activator.CreateInstance(Type)!;
+        (entries as IJsonOnDeserializing)?.OnDeserializing();
         foreach (var entry in value.EnumerateObject())
         {
             if (entry.Name == skippedKey) continue;
@@ -27,6 +29,7 @@ internal sealed class DictionaryReader(Type concrete, Type keyType, Elements val
             entries[key] = values.Read(entry.Value);
         }
 
+        (entries as IJsonOnDeserialized)?.OnDeserialized();
         return entries;
     }
 

@@ -1,5 +1,6 @@
 using System.Reflection;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Windows;
 
@@ -42,8 +43,10 @@ internal sealed class ObjectReader(Type type, ConstructorInfo? constructor, Acti
         }
 
         var created = invoker?.Invoke(values.AsSpan(0, parameterCount)) ?? Activator.CreateInstance(Type)!;
+        (created as IJsonOnDeserializing)?.OnDeserializing();
         for (var index = parameterCount; index < values.Length; index++)
             if (values[index] is not Missing) members[index].Set!(created, values[index]);
+        (created as IJsonOnDeserialized)?.OnDeserialized();
         return created;
     }
 

@@ -69,7 +69,12 @@ internal sealed class ValueReaders(Action<string> warn)
         var constructor = candidates.First(type.IsAssignableFrom).GetConstructor([element.MakeArrayType()])
             ?? throw Unsupported(type, "Use an array or a list");
         var invoker = ConstructorInvoker.Create(constructor);
-        return array => invoker.Invoke(array);
+        return array =>
+        {
+            var collection = invoker.Invoke(array);
+            (collection as IJsonOnDeserialized)?.OnDeserialized();
+            return collection;
+        };
     }
 
     private static double[,] ToMatrix(Array array)
