@@ -16,9 +16,13 @@ internal sealed class RecordCursor
     public RecordAddress? Current { get; set; }
 }
 
-/// <summary>A record caused a failure that cannot become a dead letter. The node stops.</summary>
+/// <summary>A record caused a failure that cannot become a dead letter. Its shard or the node stops.</summary>
 internal sealed class RecordFailedException(RecordAddress record, Exception cause, ShardId? shard = null)
     : Exception($"Cannot process the record at {record}: {RecordFault.Describe(cause)}{(shard is null ? "" : $" (shard {shard})")}", cause)
 {
     public RecordAddress Record => record;
+
+    /// <summary>The message, followed by the command that skips the record.</summary>
+    public string WithAdvice => $"{Message.TrimEnd('.')}. To turn this record into a dead letter, stop all nodes and run: "
+        + $"analytics store skip {record.Partition.Topic} {record.Partition.Partition} {record.Offset}";
 }

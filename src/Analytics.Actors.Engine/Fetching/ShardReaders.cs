@@ -17,6 +17,9 @@ internal sealed class ShardReaders(FetchLimits limits)
     private readonly ReaderRequests requests = new();
     private LogEnds? ends;
 
+    /// <summary>The shard whose reader is working on a step that concerns all readers. An exception leaves it set.</summary>
+    public ShardId? Current { get; set; }
+
     public IEnumerable<SourceOpening> Openings => openings.Values;
 
     /// <inheritdoc cref="ShardReader.HasWaitingRuns"/>
@@ -30,13 +33,13 @@ internal sealed class ShardReaders(FetchLimits limits)
     {
         if (openings.GetValueOrDefault(opening.Partition)?.Incarnation > opening.Incarnation) return;
         openings[opening.Partition] = opening;
-        foreach (var reader in readers.Values) reader.Open(opening, nowMs);
+        foreach (var reader in EachReader()) reader.Open(opening, nowMs);
     }
 
     public void Close(TopicPartition partition)
     {
         openings.Remove(partition);
-        foreach (var reader in readers.Values) reader.Close(partition);
+        foreach (var reader in EachReader()) reader.Close(partition);
     }
 
     public void Started(Shard shard, long nowMs)
@@ -52,7 +55,7 @@ internal sealed class ShardReaders(FetchLimits limits)
     {
         if (seen.AskedMs < ends?.AskedMs) return;
         ends = seen;
-        foreach (var reader in readers.Values) reader.Receive(seen, nowMs);
+        foreach (var reader in EachReader()) reader.Receive(seen, nowMs);
     }
 
     public void Receive(ShardMessage message, long nowMs) => readers.GetValueOrDefault(new ShardId(message.To))?.Receive(message, nowMs);
@@ -88,9 +91,25 @@ internal sealed class ShardReaders(FetchLimits limits)
     public void Settle(long nowMs, List<NodeEffect> effects, List<ShardId> changed)
     {
         for (var index = 0; index < readers.Count; index++)
-            if (readers.GetValueAtIndex(index).Settle(nowMs)) changed.Add(readers.GetKeyAtIndex(index));
+        {
+            Current = readers.GetKeyAtIndex(index);
+            if (readers.GetValueAtIndex(index).Settle(nowMs)) changed.Add(Current.Value);
+        }
+
+        Current = null;
         if (changed.Count > 1) FindSlowerShards();
         requests.Take(effects);
+    }
+
+    private IEnumerable<ShardReader> EachReader()
+    {
+        foreach (var (shard, reader) in readers)
+        {
+            Current = shard;
+            yield return reader;
+        }
+
+        Current = null;
     }
 
     // During a change of the pipeline, a group's index can differ between shards. That only affects their speed.

@@ -73,42 +73,40 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
         lingers.Clear();
     }
 
-    /// <summary>Starts a commit if one is due.</summary>
-    public void StartIfDue(long nowMs, List<NodeEffect> effects)
+    /// <summary>True if a commit should start now.</summary>
+    public bool IsDue(long nowMs)
     {
-        if (inFlight is not null) return;
-        var isDue = DueMs <= nowMs;
+        if (inFlight is not null) return false;
         for (var index = 0; index < slots.Count; index++)
+            if (slots.GetValueAtIndex(index).ReleaseIsDue(nowMs)) return true;
+        return DueMs <= nowMs;
+    }
+
+    /// <summary>Takes the shard's checkpoint if it belongs to the commit that starts now.</summary>
+    public void AddCheckpoint(ShardSlot slot, List<ShardCheckpoint> checkpoints, long nowMs)
+    {
+        if (slot.Shard is not { } shard) return;
+        var release = slot.ReleaseIsDue(nowMs);
+        // The final checkpoint reverts the attempts of running calls, so the next owner does not count them.
+        if (release) slot.CallsUnfinished = shard.Calls.RunningCount;
+        var isIntervalOver = slot.CheckpointMs + settings.CheckpointIntervalMs <= nowMs;
+        var isDeferralOver = DeferralEndMs(slot) <= nowMs;
+        var hasReason = release || (shard.IsDirty && (isDeferralOver || !shard.MayDefer)) || (shard.HasAcknowledged && isIntervalOver);
+        if (!hasReason) return;
+        if (isDeferralOver)
         {
-            var slot = slots.GetValueAtIndex(index);
-            if (slot.Shard is null) continue;
-            isDue |= slot.ReleaseIsDue(nowMs);
+            shard.EndDeferral();
+            slot.DeferredSinceMs = nowMs;
         }
 
-        if (!isDue) return;
-        List<ShardCheckpoint> checkpoints = [];
-        foreach (var slot in slots.Values)
-        {
-            if (slot.Shard is not { } shard) continue;
-            var release = slot.ReleaseIsDue(nowMs);
-            // The final checkpoint reverts the attempts of running calls, so the next owner does not count them.
-            if (release) slot.CallsUnfinished = shard.Calls.RunningCount;
-            var isIntervalOver = slot.CheckpointMs + settings.CheckpointIntervalMs <= nowMs;
-            var isDeferralOver = DeferralEndMs(slot) <= nowMs;
-            var hasReason = release || (shard.IsDirty && (isDeferralOver || !shard.MayDefer)) || (shard.HasAcknowledged && isIntervalOver);
-            if (!hasReason) continue;
-            if (isDeferralOver)
-            {
-                shard.EndDeferral();
-                slot.DeferredSinceMs = nowMs;
-            }
+        slot.CheckpointMs = nowMs;
+        checkpoints.Add(shard.TakeCheckpoint(release, nowMs));
+        slot.IsEnding |= release;
+        slot.Refresh();
+    }
 
-            slot.CheckpointMs = nowMs;
-            checkpoints.Add(shard.TakeCheckpoint(release, nowMs));
-            slot.IsEnding |= release;
-            slot.Refresh();
-        }
-
+    public void Start(List<ShardCheckpoint> checkpoints, long nowMs, List<NodeEffect> effects)
+    {
         lastMs = nowMs;
         inFlight = checkpoints;
         effects.Add(new Commit(checkpoints));

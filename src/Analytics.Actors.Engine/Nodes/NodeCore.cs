@@ -1,5 +1,4 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Fetching;
@@ -12,18 +11,6 @@ using Analytics.Actors.Engine.Shards.Outages;
 
 namespace Analytics.Actors.Engine.Nodes;
 
-/// <summary>The lifecycle phase of a shard on this node.</summary>
-internal enum ShardPhase
-{
-    /// <summary>The takeover is in progress.</summary>
-    TakingOver,
-    /// <summary>The takeover failed or the shard was fenced. The takeover is retried after a delay.</summary>
-    Waiting,
-    Running,
-    /// <summary>The shard was revoked. It finishes its calls and then takes its final checkpoint.</summary>
-    Releasing,
-}
-
 /// <summary>
 /// The state machine that makes the decisions of an executor: which shards it runs and in which phase, when to commit and what to send. It
 /// performs no I/O. The host executes its effects and reports the results as messages.
@@ -31,7 +18,7 @@ internal enum ShardPhase
 /// <remarks>Invariants: A shard's state is read only after its epoch was raised. A node has one commit in progress at a time, and a fenced
 /// shard does not fail the other shards in it. A commit with an unknown outcome loses its shards. A fenced shard that is still assigned to
 /// the node is taken over again after a random delay.</remarks>
-internal sealed class NodeCore
+internal sealed partial class NodeCore
 {
     private readonly NodeSettings settings;
     private readonly SortedList<ShardId, ShardSlot> slots = [];
@@ -67,25 +54,8 @@ internal sealed class NodeCore
         sources = new ShardReaders(settings.Fetching);
         commits = new NodeCommits(settings, slots, DrawPauseMs);
         isolation = new CallIsolation(slots, isCoordinated: settings.Executors > 1);
-        suspensions = new ExecutorSuspensions(slots, isolation);
+        suspensions = new ExecutorSuspensions(isolation);
     }
-
-    /// <summary>The record that a shard is processing; null between records. Read it after an exception, or while the loop hangs.</summary>
-    public RecordAddress? CurrentRecord => Running.Select(shard => shard.CurrentRecord).FirstOrDefault(record => record is not null);
-
-    /// <summary>
-    /// The shard that the node is working on; null during node-wide work. Read it after an exception, or while the loop hangs.
-    /// </summary>
-    public ShardId? CurrentShard => Running.FirstOrDefault(shard => shard.IsBusy)?.Id ?? entered?.Id;
-
-    /// <summary>Wraps an exception that this object threw, so that its message names the shard and the record concerned.</summary>
-    public Exception Attribute(Exception failure) => (failure, CurrentRecord, CurrentShard) switch
-    {
-        (RecordFailedException failed, _, { } shard) => new RecordFailedException(failed.Record, failed.InnerException!, shard),
-        (not RecordFailedException, { } record, var shard) => new RecordFailedException(record, failure, shard),
-        (_, _, { } shard) => new ShardFailedException(shard, failure),
-        _ => failure,
-    };
 
     /// <summary>The oldest configuration version that this node or any of its shards runs.</summary>
     public long ConfigurationVersion =>
@@ -175,7 +145,20 @@ internal sealed class NodeCore
     /// </summary>
     public void Handle(NodeMessage message, long nowMs, List<NodeEffect> effects)
     {
-        ObserveClock(nowMs);
+        ObserveClock(nowMs, effects);
+        try
+        {
+            Dispatch(message, nowMs, effects);
+        }
+        catch (Exception failure) when (IsContainable(failure))
+        {
+            FailShard(failure, nowMs, effects);
+            Handle(message, nowMs, effects);
+        }
+    }
+
+    private void Dispatch(NodeMessage message, long nowMs, List<NodeEffect> effects)
+    {
         // Frequent messages mark only the slots that they affect.
         isAnyTouched |= message is not (RunArrived or MessageArrived or LogEndsSeen or CallRunning or CallReturned
             or CallReleased or CallDoubted or EvidenceCounted or OutputsSent or OutputRefused or TimePassed);
@@ -204,7 +187,7 @@ internal sealed class NodeCore
             case CallReleased released: Touch(released.Call.Shard)?.CallReleased(released.Call, nowMs); break;
             case CallDoubted doubted: Touch(doubted.Call.Shard)?.Suspensions.Doubt(doubted.Call, doubted.HasEnded, nowMs); break;
             case EvidenceCounted counted: Touch(counted.Shard)?.Suspensions.Share(counted.Evidence); break;
-            case SupervisorMessage supervised: suspensions.Handle(supervised, nowMs, effects); break;
+            case SupervisorMessage supervised: Supervise(supervised, nowMs, effects); break;
             case OutputsSent sent: Sent(sent); break;
             case OutputRefused refused:
                 if (Touch(refused.Shard) is { } writer && writer.Epoch == refused.Epoch)
@@ -256,6 +239,13 @@ internal sealed class NodeCore
         entered = null;
     }
 
+    private void Supervise(SupervisorMessage message, long nowMs, List<NodeEffect> effects)
+    {
+        suspensions.Remember(message);
+        foreach (var slot in slots.Values.Where(slot => slot.Shard is not null).ToList())
+            RunOnce(slot, () => suspensions.Pass(message, slot.Shard!.Suspensions, nowMs, effects), nowMs, effects);
+    }
+
     private void CheckEpochs(EpochsSeen seen, long nowMs, List<NodeEffect> effects)
     {
         // A lower epoch was read before the takeover.
@@ -264,21 +254,25 @@ internal sealed class NodeCore
     }
 
     // When the clock is set back, all timers move with it. Otherwise nothing would be committed until the clock had caught up.
-    private void ObserveClock(long nowMs)
+    private void ObserveClock(long nowMs, List<NodeEffect> effects)
     {
         var back = clockMs - nowMs;
         clockMs = nowMs;
-        if (back <= 0) return;
+        if (back > 0) SetClockBack(back, nowMs, effects);
+    }
+
+    private void SetClockBack(long back, long nowMs, List<NodeEffect> effects)
+    {
         commits.SetBack(back);
         sources.ClockSetBack(back, nowMs);
         isAnyTouched = true;
-        foreach (var slot in slots.Values)
+        foreach (var slot in slots.Values.ToList())
         {
             slot.DueMs -= back;
             slot.CheckpointMs -= back;
             slot.DeferredSinceMs -= back;
             slot.LoadRetryMs -= back;
-            if (slot.Phase == ShardPhase.Running) Enter(slot).Shard!.ClockSetBack(back, nowMs);
+            if (slot.Phase == ShardPhase.Running) RunOnce(slot, () => slot.Shard!.ClockSetBack(back, nowMs), nowMs, effects);
         }
 
         entered = null;
@@ -287,25 +281,27 @@ internal sealed class NodeCore
     private void Finish(IReadOnlyList<CheckpointOutcome> outcomes, long nowMs, List<NodeEffect> effects)
     {
         foreach (var (slot, number, outcome) in commits.Finish(outcomes, nowMs, effects))
+            RunOnce(slot, () => Finish(slot, number, outcome, nowMs, effects), nowMs, effects);
+    }
+
+    private void Finish(ShardSlot slot, long number, CheckpointOutcome outcome, long nowMs, List<NodeEffect> effects)
+    {
+        if (outcome == CheckpointOutcome.Fenced)
         {
-            Enter(slot);
-            if (outcome == CheckpointOutcome.Fenced)
-            {
-                Fenced(slot, nowMs, effects);
-            }
-            else if (outcome == CheckpointOutcome.Outdated)
-            {
-                slot.Shard!.Outdated(number);
-                Restart(slot, nowMs, effects);
-            }
-            else
-            {
-                slot.Shard!.Committed(number);
-                slot.Shard.Handlers.StartDue(nowMs);
-                // If crash recovery was incomplete, the final checkpoint did not record a graceful release, so the next owner also uses
-                // write-ahead attempts.
-                if (slot.IsEnding) Released(slot, nowMs, effects);
-            }
+            Fenced(slot, nowMs, effects);
+        }
+        else if (outcome == CheckpointOutcome.Outdated)
+        {
+            slot.Shard!.Outdated(number);
+            Restart(slot, nowMs, effects);
+        }
+        else
+        {
+            slot.Shard!.Committed(number);
+            slot.Shard.Handlers.StartDue(nowMs);
+            // If crash recovery was incomplete, the final checkpoint did not record a graceful release, so the next owner also uses
+            // write-ahead attempts.
+            if (slot.IsEnding) Released(slot, nowMs, effects);
         }
     }
 
@@ -399,6 +395,7 @@ internal sealed class NodeCore
         slot.Phase = ShardPhase.Running;
         slot.IsReloading = false;
         slot.LoggedFailure = null;
+        slot.Failure = null;
         effects.Add(new AnnounceShard(slot.Id));
         sources.Started(shard, nowMs);
         if (shardSettings.IsExactlyOnce) effects.Add(new OpenOutputs(slot.Id, shard.Epoch, shard.Outputs.Claim.Writer, TakeSendable(shard)));
@@ -424,7 +421,7 @@ internal sealed class NodeCore
         {
             // A takeover in progress picks up the new version anyway. A waiting shard may have been waiting for this version.
             if (slot.Phase == ShardPhase.Waiting) slot.DueMs = Math.Min(slot.DueMs, nowMs);
-            if (slot.Phase == ShardPhase.Running) Restart(slot, nowMs, effects);
+            if (slot.Phase == ShardPhase.Running) RunOnce(slot, () => Restart(slot, nowMs, effects), nowMs, effects);
         }
     }
 
@@ -517,7 +514,29 @@ internal sealed class NodeCore
     /// <param name="mayCommit">False postpones a due commit to the next call.</param>
     public void Settle(long nowMs, List<NodeEffect> effects, bool mayCommit = true)
     {
-        ObserveClock(nowMs);
+        ObserveClock(nowMs, effects);
+        try
+        {
+            SettleShards(nowMs, effects);
+        }
+        catch (Exception failure) when (IsContainable(failure))
+        {
+            FailShard(failure, nowMs, effects);
+            Settle(nowMs, effects, mayCommit: false);
+        }
+
+        if (mayCommit && commits.IsDue(nowMs)) StartCommit(nowMs, effects);
+    }
+
+    private void StartCommit(long nowMs, List<NodeEffect> effects)
+    {
+        List<ShardCheckpoint> checkpoints = [];
+        foreach (var slot in slots.Values.ToList()) RunOnce(slot, () => commits.AddCheckpoint(slot, checkpoints, nowMs), nowMs, effects);
+        commits.Start(checkpoints, nowMs, effects);
+    }
+
+    private void SettleShards(long nowMs, List<NodeEffect> effects)
+    {
         // This runs first, because waiting runs change the shards.
         sources.Settle(nowMs, effects, reading);
         foreach (var shard in reading) Touch(shard);
@@ -540,7 +559,6 @@ internal sealed class NodeCore
         foreach (var slot in touched) slot.IsTouched = false;
         touched.Clear();
         isAnyTouched = false;
-        if (mayCommit) commits.StartIfDue(nowMs, effects);
     }
 
     private void SettleSlot(ShardSlot slot, long nowMs, List<NodeEffect> effects)

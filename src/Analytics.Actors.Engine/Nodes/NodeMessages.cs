@@ -181,5 +181,8 @@ internal sealed record ReadConfiguration(long Version) : NodeEffect;
 /// <summary>Log a warning for the operator.</summary>
 internal record Warn(string Text) : NodeEffect;
 
+/// <summary>An exception has stopped the shard. If the shard stays on this node, it resumes from its last checkpoint after the pause.</summary>
+internal sealed record ShardFailed(ShardId Shard, Exception Failure, long PauseMs) : Warn(Failure.Message);
+
 /// <summary>Warns that the shard has another owner, or that an operator declared this node down.</summary>
 internal sealed record ShardFenced(ShardId Shard, Epoch Epoch) : Warn($"Shard {Shard} was fenced in epoch {Epoch}. Another node has taken it over.");

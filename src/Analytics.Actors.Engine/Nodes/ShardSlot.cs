@@ -4,6 +4,18 @@ using Analytics.Actors.Engine.Shards;
 
 namespace Analytics.Actors.Engine.Nodes;
 
+/// <summary>The lifecycle phase of a shard on this node.</summary>
+internal enum ShardPhase
+{
+    /// <summary>The takeover is in progress.</summary>
+    TakingOver,
+    /// <summary>The takeover failed or the shard was fenced. The takeover is retried after a delay.</summary>
+    Waiting,
+    Running,
+    /// <summary>The shard was revoked. It finishes its calls and then takes its final checkpoint.</summary>
+    Releasing,
+}
+
 /// <summary>A node's bookkeeping for one shard: its phase, its timers and, while it runs, the shard itself.</summary>
 internal sealed class ShardSlot(ShardId id)
 {
@@ -35,6 +47,13 @@ internal sealed class ShardSlot(ShardId id)
 
     /// <summary>Why the last takeover failed. Each reason is logged once, regardless of the number of retries.</summary>
     public string? LoggedFailure { get; set; }
+
+    /// <summary>The exception that has stopped the shard, until the shard runs again.</summary>
+    public Exception? Failure { get; set; }
+
+    /// <summary>When an exception last stopped the shard, and the pause that followed, in ms.</summary>
+    public long? FailedMs { get; set; }
+    public long FailurePauseMs { get; set; }
 
     /// <summary>The failed loads, and the time in ms at which they are retried.</summary>
     public List<ShardLoad> FailedLoads { get; } = [];

@@ -1,3 +1,4 @@
+using System.Runtime.ExceptionServices;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
@@ -256,6 +257,9 @@ internal abstract class VirtualTimeNode
                 break;
             case BeginCall begin:
                 Run(begin.Call);
+                break;
+            case ShardFailed failed:
+                ExceptionDispatchInfo.Throw(failed.Failure.InnerException!);
                 break;
             case Warn warn:
                 throw new InvalidOperationException(warn.Text);

@@ -82,10 +82,7 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
 
     /// <summary>Names the record that has stopped the node and the command that skips it; null if no record is the cause.</summary>
     public string? RecordFailure =>
-        (hungAt ?? Failure.Exception?.InnerExceptions.OfType<RecordFailedException>().FirstOrDefault()) is { } failed
-        ? $"{failed.Message.TrimEnd('.')}. To turn this record into a dead letter, stop all nodes and run: "
-            + $"analytics store skip {failed.Record.Partition.Topic} {failed.Record.Partition.Partition} {failed.Record.Offset}"
-        : null;
+        (hungAt ?? Failure.Exception?.InnerExceptions.OfType<RecordFailedException>().FirstOrDefault())?.WithAdvice;
 
     /// <summary>
     /// One line that says why an executor or a consumer has failed, with the shard if one is the cause. Null if none has failed.

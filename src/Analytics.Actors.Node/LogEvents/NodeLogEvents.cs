@@ -1,3 +1,4 @@
+using Analytics.Actors.Core;
 using Microsoft.Extensions.Logging;
 
 namespace Analytics.Actors.Node.LogEvents;
@@ -12,6 +13,11 @@ internal static partial class NodeLogEvents
         "A processing loop failed because an internal invariant was violated. The node is stopping.",
         EventName = "LoopFailed")]
     public static partial void LoopFailed(this ILogger logger, Exception exception);
+
+    [LoggerMessage(44, LogLevel.Error,
+        "Shard {Shard} stopped because an internal invariant was violated. It resumes from its last checkpoint in {Seconds:0.#} s. {Cause}",
+        EventName = "ShardFailed")]
+    public static partial void ShardFailed(this ILogger logger, Exception exception, ShardId shard, double seconds, string cause);
 
     [LoggerMessage(43, LogLevel.Critical, "RecordStoppedNode: The node stopped while processing a record. {Text}", EventName = "RecordStoppedNode")]
     public static partial void RecordStoppedNode(this ILogger logger, string text);

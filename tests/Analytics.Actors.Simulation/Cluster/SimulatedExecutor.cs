@@ -34,7 +34,7 @@ internal sealed class SimulatedExecutor
             ReleaseLimitMs = scenario.ReleaseLimitMs,
             Executors = cluster.Bug.IsolatesPerExecutor ? 1 : count,
             Fetching = cluster.Bug.OnExecutorLimits(scenario.Fetching),
-            Meter = cluster.Bug.MeasuresNoWork ? null : turns,
+            Meter = cluster.Bug.MeasuresNoWork ? null : new FailingMeter(cluster, turns),
             TurnCostMax = turns.CostMax,
         });
     }
@@ -100,6 +100,7 @@ internal sealed class SimulatedExecutor
                 if (!process.IsAlive) return;
                 switch (actual)
                 {
+                    case ShardFailed { Failure: var failure } when failure.InnerException!.Message != FailingMeter.Message: throw failure;
                     case TakeOver takeOver: store.TakeOverShard(takeOver.Shard); break;
                     case ShardLoad load: store.LoadRows(load); break;
                     case Commit commit: store.CommitCheckpoints(commit.Checkpoints); break;

@@ -5,6 +5,9 @@ internal sealed record Faults
 {
     // Process faults.
     public double CrashAtEffect { get; init; }
+
+    /// <summary>The probability that a step of a shard throws an exception.</summary>
+    public double ShardFails { get; init; }
     public int FreezeEveryMs { get; init; }
 
     /// <summary>The period at which one executor stalls while the other executors of its process continue.</summary>
@@ -125,6 +128,7 @@ internal sealed record Faults
             StallEveryMs = Every(3, 1_000, 8_000),
             CutFetchEveryMs = Every(6, 2_000, 8_000),
         };
+        if (drawn.CrashAtEffect > 0.001) drawn = drawn with { ShardFails = 10 * drawn.CrashAtEffect };
         // Also test broker outages without other faults. If nodes crash during an outage, no node takes over their shards, which hides the outage's
         // effect on a healthy cluster.
         if (drawn.LogDownEveryMs > 0 && random.Next(2) == 0) return None with { LogDownEveryMs = drawn.LogDownEveryMs };

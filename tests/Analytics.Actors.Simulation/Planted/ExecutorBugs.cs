@@ -23,6 +23,11 @@ internal static class ExecutorBugs
         },
         FetchesTwice,
         () => new("turn-never-ends", "timely-results: a shard's turn ends when its budget is spent") { MeasuresNoWork = true },
+        () => new("shard-failure-escapes", "shard-isolation: an exception out of a shard stops only that shard")
+        {
+            FailsBeyondShard = true,
+            FavorFaults = faults => faults with { ShardFails = 0.02 },
+        },
         () => new("isolation-per-executor", "crash-isolation: the last attempt after crashes runs alone in its process")
         {
             IsolatesPerExecutor = true,

@@ -38,6 +38,9 @@ internal record PlantedBug(string Name, string Breaks)
     /// <summary>The executors have no meter, so a shard's turn never ends.</summary>
     public bool MeasuresNoWork { get; init; }
 
+    /// <summary>A shard throws an exception that its executor does not contain.</summary>
+    public bool FailsBeyondShard { get; init; }
+
     /// <summary>Each executor isolates calls as if it were the only executor of its process.</summary>
     public bool IsolatesPerExecutor { get; init; }
 

@@ -52,6 +52,9 @@ internal sealed record CoreNodeOptions
     /// <summary>True if the calls that wait for <see cref="CoreNode.Complete"/> count as queued. Otherwise they count as running.</summary>
     public bool QueuesHeldCalls { get; init; }
 
+    /// <summary>True if the failure of a shard is a warning. Otherwise it fails the test.</summary>
+    public bool ExpectsFailures { get; init; }
+
     /// <summary>The maximum number of records of a partition that are read together.</summary>
     public int RunLengthMax { get; init; } = 1;
 
@@ -632,6 +635,7 @@ internal sealed class CoreNode
                 case BeginCall begin:
                     Call(begin.Call);
                     break;
+                case ShardFailed failed when !node.options.ExpectsFailures: throw failed.Failure;
                 case Warn warn:
                     node.Warnings.Add(warn.Text);
                     break;

@@ -507,6 +507,13 @@ internal sealed class NodeObserver : IDisposable
         logger.NodeWarning(text);
     }
 
+    public void ShardFailed(ShardFailed failed)
+    {
+        var cause = ShardStatus.Describe(failed.Failure);
+        AddProblem("failure", "", cause);
+        logger.ShardFailed(failed.Failure, failed.Shard, failed.PauseMs / 1000.0, cause);
+    }
+
     public void LoopFailed(Exception failure)
     {
         Failure = failure.ToString();

@@ -94,7 +94,7 @@ internal sealed class NodeLoop
     /// <summary>The total time in which the loop was not waiting for messages.</summary>
     public TimeSpan BusyTime => Stopwatch.GetElapsedTime(0, Volatile.Read(ref busyTicks));
 
-    /// <summary>Completes when the loop ends. It faults if a violated invariant ended the loop.</summary>
+    /// <summary>Completes when the loop ends. It faults after an exception that stopping one shard could not contain.</summary>
     public Task Completion => finished.Task;
 
     /// <summary>The shard and the record that the loop is processing. Other threads may read them only while the loop hangs.</summary>
@@ -304,6 +304,7 @@ internal sealed class NodeLoop
             case SupervisorEffect supervised: pool?.Execute(supervised); break;
             case ReadConfiguration: configurations.Refresh(); break;
             case ShardFenced fenced: moves.Fenced(fenced); break;
+            case ShardFailed failed: observer.ShardFailed(failed); break;
             case Warn warn: observer.Warn(warn.Text); break;
             default: throw new InvalidOperationException($"Unsupported effect: {effect}.");
         }

@@ -1,4 +1,5 @@
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Engine.Shards;
 
@@ -6,7 +7,11 @@ namespace Analytics.Actors.Node.Hosting.Loop;
 
 /// <summary>The phase of a shard on this node.</summary>
 /// <param name="Epoch">Null until the takeover has completed.</param>
-internal readonly record struct ShardStatus(ShardId Shard, ShardPhase Phase, Epoch? Epoch);
+/// <param name="Failure">The exception for which the shard is stopped, or null.</param>
+internal readonly record struct ShardStatus(ShardId Shard, ShardPhase Phase, Epoch? Epoch, Exception? Failure = null)
+{
+    public static string Describe(Exception failure) => (failure as RecordFailedException)?.WithAdvice ?? failure.Message;
+}
 
 /// <summary>Queries about all shards of a node. They combine the executors' results, so a result does not depend on the number of executors.</summary>
 internal static class ShardQueries
@@ -38,5 +43,5 @@ internal static class ShardQueries
         parts.SelectMany(part => part).DistinctBy(shardOf).OrderBy(result => shardOf(result).Value);
 
     private static List<ShardStatus> PhasesOf(NodeCore core) =>
-        [.. core.Phases.Select(slot => new ShardStatus(slot.Shard, slot.Phase, core.Find(slot.Shard)?.Epoch))];
+        [.. core.Phases.Select(slot => new ShardStatus(slot.Shard, slot.Phase, core.Find(slot.Shard)?.Epoch, core.FailureOf(slot.Shard)))];
 }

@@ -116,6 +116,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
                 minor.Add($"Module {module.Name} is not running: {reason}");
         }
 
+        minor.AddRange(view.Shards.Select(slot => slot.Failure).OfType<Exception>().Select(ShardStatus.Describe));
         if (!isStarting) minor.AddRange(IdleShards(isExplained ? [] : view.Shards));
         // A starting node is expected to be no member yet, unless something keeps it out.
         var membership = isStarting ? conditions.JoinObstacle : conditions.MembershipProblem;

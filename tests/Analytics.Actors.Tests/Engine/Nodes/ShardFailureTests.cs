@@ -6,41 +6,65 @@ using static Analytics.Actors.Tests.Engine.SmallPipelines;
 
 namespace Analytics.Actors.Tests.Engine.Nodes;
 
-/// <summary>Tests that an exception out of the core names the shard concerned, and no other.</summary>
+/// <summary>Tests that an exception out of a shard names and stops that shard, and no other.</summary>
 public class ShardFailureTests
 {
+    private static readonly string[] Stations = [.. Enumerable.Range(0, 16).Select(number => $"S{number}")];
+
     [Fact]
-    public void A_failure_during_a_record_names_the_record_and_the_shard()
+    public void A_failure_during_a_record_stops_its_shard_which_retries_ever_more_rarely_and_loses_nothing()
     {
+        var isBroken = true;
         var node = new CoreNode(OneModule(), new CoreNodeOptions
         {
-            Shards = 4, Adjust = settings => settings with { ApplyTimes = (_, offset) => offset.Offset == 1 ? throw new InvalidOperationException("broken") : 1 },
+            Shards = 4, ExpectsFailures = true,
+            Adjust = settings => settings with { ApplyTimes = (_, place) => isBroken && place.Index == 1 ? throw new InvalidOperationException("broken") : 1 },
         });
-        node.Produce(Meters, Values(1, "S1"));
-        var owner = node.Core.Running.Single(shard => shard.Stations.ContainsKey("S1")).Id;
-        var failure = node.Core.Attribute(Should.Throw<Exception>(() => node.Produce(Meters, Values(2, "S1"))));
-        failure.ShouldBeOfType<RecordFailedException>().Message.ShouldBe(
-            $"Cannot process the record at topic METERS, partition 0, offset 1: InvalidOperationException: broken (shard {owner})");
+        var epochs = node.Core.Running.ToDictionary(shard => shard.Id, shard => shard.Epoch);
+
+        node.Produce(Meters, Values(1, Stations));
+
+        var owner = epochs.Keys.Single(shard => node.Core.Find(shard) is null);
+        node.Core.FailureOf(owner).ShouldBeOfType<RecordFailedException>().Message.ShouldBe(
+            $"Cannot process the record at topic METERS, partition 0, offset 0: InvalidOperationException: broken (shard {owner})");
+        node.Calls.Select(call => call.Station).ShouldBe(node.Core.Running.SelectMany(shard => shard.Stations.Keys), ignoreOrder: true);
+
+        node.Advance(600_000);
+        node.Warnings.Count.ShouldBeInRange(8, 13);
+        node.Core.Running.ShouldAllBe(shard => shard.Epoch == epochs[shard.Id]);
+
+        isBroken = false;
+        node.Advance(300_000);
+        node.Core.FailureOf(owner).ShouldBeNull();
+        node.Calls.Select(call => call.Station).ShouldBe(Stations, ignoreOrder: true);
     }
 
     [Fact]
-    public void A_failure_while_a_checkpoint_is_taken_names_the_shard()
+    public void A_failure_while_a_checkpoint_is_taken_leaves_the_other_shards_in_the_commit()
     {
         var node = new CoreNode(OneModule(), new CoreNodeOptions { Shards = 4 });
         node.Core.Find(new ShardId(2))!.TakeCheckpoint(release: false, node.NowMs);
-        var failure = node.Core.Attribute(Should.Throw<InvalidOperationException>(() => node.Send(new StopRequested())));
-        failure.ShouldBeOfType<ShardFailedException>().Message.ShouldStartWith("Shard 2 failed: InvalidOperationException: ");
+        List<NodeEffect> effects = [];
+
+        node.Core.Handle(new StopRequested(), node.NowMs, effects);
+        node.Core.Settle(node.NowMs, effects);
+
+        effects.OfType<ShardFailed>().ShouldHaveSingleItem().Text.ShouldStartWith("Shard 2 failed: InvalidOperationException: ");
+        effects.OfType<Commit>().ShouldHaveSingleItem().Checkpoints.Select(checkpoint => checkpoint.Shard.Value).ShouldBe([0, 1, 3]);
     }
 
     [Fact]
-    public void A_failure_during_a_takeover_names_the_shard()
+    public void A_damaged_state_fails_the_takeover_of_its_shard()
     {
         var core = new NodeCore(new NodeSettings { Shards = new CoreNode(OneModule(), new CoreNodeOptions { Shards = 4 }).Settings });
         List<NodeEffect> effects = [];
         core.Handle(new ShardsAssigned([new ShardId(3)]), 0, effects);
         var taken = NullStore.Respond(effects.Single()).ShouldBeOfType<ShardTakenOver>();
-        var damaged = new ShardTakenOver(taken.Recovered with { ShardState = [0xFF] });
-        core.Attribute(Should.Throw<Exception>(() => core.Handle(damaged, 0, effects))).ShouldBeOfType<ShardFailedException>().Shard.ShouldBe(new ShardId(3));
+
+        core.Handle(new ShardTakenOver(taken.Recovered with { ShardState = [0xFF] }), 0, effects);
+
+        effects.OfType<ShardFailed>().ShouldHaveSingleItem().Failure.ShouldBeOfType<ShardFailedException>().Shard.ShouldBe(new ShardId(3));
+        core.Phases.ShouldBe([(new ShardId(3), ShardPhase.Waiting)]);
     }
 
     [Fact]

@@ -198,25 +198,43 @@ public sealed class ExecutorNodeTests : IDisposable
     }
 
     [Fact]
+    public async Task A_broken_shard_restarts_while_the_node_and_its_other_shards_keep_running()
+    {
+        using var broker = LiveNode.StartBroker(Pipeline);
+        await using var node = await StartAsync(broker, 1, parts => parts, Echo);
+        var router = node.Host.Running!.Shards;
+        var before = await router.PhasesAsync();
+
+        router.Post(new DeadLettersRequested(before[0].Shard, before[0].Epoch!.Value, null!, DeadLetterState.Discarded, "test"));
+
+        (await router.PhasesAsync())[0].Failure.ShouldNotBeNull().Message.ShouldStartWith($"Shard {before[0].Shard} failed: ");
+        await Waiting.UntilAsync(node.Host.IsReadyAsync, () => Task.FromResult("the shard to restart"));
+        var after = await router.PhasesAsync();
+        after[0].Epoch.ShouldNotBe(before[0].Epoch);
+        after.Skip(1).ShouldBe(before.Skip(1));
+        node.Host.FailureReason.ShouldBeNull();
+    }
+
+    [Fact]
     public async Task A_failed_executor_stops_the_node_and_the_others_release_their_shards()
     {
         using var broker = LiveNode.StartBroker(Pipeline);
         await using var node = await StartAsync(broker, 3, parts => parts, Echo);
         var router = node.Host.Running!.Shards;
         var phases = await router.PhasesAsync();
-        var broken = phases.First(slot => router.ExecutorOf(slot.Shard) == 1);
 
-        router.Post(new DeadLettersRequested(broken.Shard, broken.Epoch!.Value, null!, DeadLetterState.Discarded, "test"));
+        router.MailboxOf(1).Post(new UnknownMessage());
 
-        (await Should.ThrowAsync<ShardFailedException>(() => node.Host.Failure.EventuallyAsync())).Shard.ShouldBe(broken.Shard);
-        node.Host.FailureMessage.ShouldStartWith($"Shard {broken.Shard} failed: ");
-        node.Host.Context.Observer.Failure.ShouldNotBeNull().ShouldContain($"Shard {broken.Shard} failed: ");
+        await Should.ThrowAsync<ArgumentOutOfRangeException>(() => node.Host.Failure.EventuallyAsync());
+        node.Host.Context.Observer.Failure.ShouldNotBeNull().ShouldContain("Unknown node message type");
         (await node.Host.IsReadyAsync()).ShouldBeFalse();
         (await node.Host.StopAsync()).ShouldHaveSingleItem().ShouldStartWith("the shards of executor 1 were not released");
         var owners = await node.Host.Connections!.Registrar.Store.ReadOwnersAsync(CancellationToken.None);
         owners.Where(owner => owner.IsReleased).Select(owner => owner.Shard)
             .ShouldBe(phases.Select(slot => slot.Shard).Where(shard => router.ExecutorOf(shard) != 1), ignoreOrder: true);
     }
+
+    private sealed record UnknownMessage : NodeMessage;
 
     // Divides the records among consecutive starts of a node, and describes everything that must not depend on the number of executors.
     private async Task<List<string>> ProcessAsync(params int[] executors)
