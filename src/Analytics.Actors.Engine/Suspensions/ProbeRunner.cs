@@ -8,7 +8,7 @@ internal sealed class ProbeRunner(ISupervisorHost host)
 {
     // A record with a wrong future timestamp must not remain the control forever.
     private const long ControlLifetimeMs = 60_000;
-    private const int HarmlessMax = 1_000;
+    private const int HarmlessMax = 1_000, WitnessEvery = 3;
 
     // The calls whose probe has had an inconclusive success. If every probe needed two calls, a throttled service would always reject the second one.
     private readonly HashSet<CallId> harmless = [];
@@ -18,6 +18,10 @@ internal sealed class ProbeRunner(ISupervisorHost host)
 
     // The successful call with the newest record. If it succeeds again, the failures of older or equal records are their own fault.
     private (ModuleCall Call, long TimeMs)? control;
+
+    // The last call with an inconclusive success. If only harmful inputs are held, no other probe can show that the module works.
+    private ModuleCall? witness;
+    private int offers;
 
     public bool IsRunning => running is not null;
 
@@ -31,6 +35,14 @@ internal sealed class ProbeRunner(ISupervisorHost host)
         var isOlder = control?.Call.RecordMs > call.RecordMs;
         var isControlExpired = nowMs - control?.TimeMs > ControlLifetimeMs;
         if (!isOlder || isControlExpired) control = (call, nowMs);
+        witness = null;
+    }
+
+    public void SucceededInconclusively(ModuleCall call)
+    {
+        if (witness?.RecordMs > call.RecordMs) return;
+        witness = call;
+        offers = 0;
     }
 
     /// <summary>Returns the outcome of a call that has already succeeded as a probe. A throttled service might reject its repetition forever.</summary>
@@ -50,7 +62,15 @@ internal sealed class ProbeRunner(ISupervisorHost host)
         if (!mustWait) Start(call);
     }
 
-    public void Start(ModuleCall call)
+    /// <summary>Probes a suspended module with the call that a shard has offered, or now and then with the last inconclusive success.</summary>
+    public void RunOffer(ModuleCall offer, IEnumerable<ModuleCall> others)
+    {
+        var isWitnessDue = offers % WitnessEvery == 0;
+        offers++;
+        Start(isWitnessDue && witness is { } call && !others.Any(other => Overlap(other, call)) ? call : offer);
+    }
+
+    private void Start(ModuleCall call)
     {
         // Without an id, the probe is not canceled together with the calls of its shard.
         running = (call with { Id = default, IsProbe = true, IsHarmless = harmless.Contains(IdOf(call)), TraceParents = [] }, call);

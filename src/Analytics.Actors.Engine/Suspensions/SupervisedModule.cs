@@ -213,6 +213,7 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
         if (outcome.IsSuccess || !isOldCode) Attempts.Add(outcome);
         var showsWorkingModule = outcome is { IsSuccess: true, IsInconclusive: false } && excuse == Excuse.None;
         if (showsWorkingModule) Succeeded(call, startedMs, nowMs);
+        if (outcome.IsInconclusive) probes.SucceededInconclusively(call);
 
         var hasFailed = !outcome.IsSuccess && outcome.Kind != CallOutcomeKind.Deferred;
         if (!hasFailed) host.Post(new CallReturned(call.Id, outcome, true));
@@ -377,7 +378,7 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
     private void Trip(long nowMs)
     {
         Raise(CircuitEvent.Tripped, nowMs);
-        suspension = new Suspension(name, host, probes, nowMs);
+        suspension = new Suspension(name, host, probes, calls, nowMs);
         host.Post(new ModuleSuspended(name));
         host.Report(new SuspensionBegan(name, lastFailure.Reason));
         calls.TakeWithheld(_ => true).ForEach(calls.Defer);

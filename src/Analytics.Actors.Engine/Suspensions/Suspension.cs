@@ -5,7 +5,7 @@ using Analytics.Actors.Engine.Shards.Outages;
 namespace Analytics.Actors.Engine.Suspensions;
 
 /// <summary>The timers of one suspension: it polls the shards, chooses the probes, and measures how long reading is paused.</summary>
-internal sealed class Suspension(string module, ISupervisorHost host, ProbeRunner probes, long sinceMs)
+internal sealed class Suspension(string module, ISupervisorHost host, ProbeRunner probes, AdmittedCalls calls, long sinceMs)
 {
     private const long PollMs = 1_000, FirstProbeMs = 1_000, ProbeMaxMs = 10_000;
 
@@ -53,7 +53,7 @@ internal sealed class Suspension(string module, ISupervisorHost host, ProbeRunne
         if (FindEnd(maxPauseMs, nowMs) is { } end) return end;
         if (offer is not null)
         {
-            probes.Start(offer);
+            probes.RunOffer(offer, calls.Running);
             backoff.IntervalMs = Math.Min(2 * backoff.IntervalMs, ProbeMaxMs);
             backoff.DueMs = polledMs + backoff.IntervalMs;
         }

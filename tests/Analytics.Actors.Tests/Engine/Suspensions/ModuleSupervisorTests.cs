@@ -146,6 +146,23 @@ public class ModuleSupervisorTests
     }
 
     [Fact]
+    public void An_inconclusive_success_is_repeated_as_a_probe_until_it_ends_a_suspension_that_holds_only_harmful_inputs()
+    {
+        bench.Offer = _ => bench.NewCall("a");
+        bench.End(bench.Begin("apart"), Result("{}") with { IsInconclusive = true });
+        bench.Fail("a", "b", "c");
+        bench.ProbeOutcome = Error("the shared instance is broken, and a is harmful");
+        bench.Advance(12_000);
+        bench.Started.Select(probe => probe.Call.Input.Station).ShouldBe(["apart", "a", "a"]);
+
+        bench.ProbeOutcome = Result("{}");
+        bench.Advance(10_000);
+
+        bench.Started[^1].Call.Input.Station.ShouldBe("apart");
+        bench.IsSuspended.ShouldBeFalse();
+    }
+
+    [Fact]
     public void An_inconclusive_control_call_is_repeated()
     {
         bench.End(bench.Begin("good"), Result("{}"));
