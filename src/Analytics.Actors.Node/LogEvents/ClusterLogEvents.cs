@@ -70,6 +70,10 @@ internal static partial class ClusterLogEvents
     [LoggerMessage(512, LogLevel.Warning, "ClocksDiffer: {Difference}", EventName = "ClocksDiffer")]
     public static partial void ClocksDiffer(this ILogger logger, string difference);
 
+    [LoggerMessage(516, LogLevel.Warning, "MemberUnreachable: Node {NodeId} is removed from the cluster, because it does not respond to this node.",
+        EventName = "MemberUnreachable")]
+    public static partial void MemberUnreachable(this ILogger logger, string nodeId);
+
     [LoggerMessage(513, LogLevel.Warning, "MemberEnded: Node {NodeId} is removed from the cluster without a timeout, because {Evidence}.",
         EventName = "MemberEnded")]
     public static partial void MemberEnded(this ILogger logger, string nodeId, string evidence);

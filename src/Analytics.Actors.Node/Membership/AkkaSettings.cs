@@ -58,7 +58,8 @@ internal static class AkkaSettings
             }
 
             split-brain-resolver {
-              stable-after = 1 s
+              # RemovalRule decides first.
+              stable-after = 4 s
               # On a busy machine, reachability may flap for a while. That must not down all nodes.
               down-all-when-unstable = off
               lease-majority {

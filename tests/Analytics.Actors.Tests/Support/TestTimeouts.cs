@@ -26,6 +26,8 @@ internal static class TestTimeouts
         akka.remote.nodes.tls-handshake-timeout = {{Duration}}
         akka.actor.creation-timeout = {{Duration}}
         akka.logger-startup-timeout = {{Duration}}
+        # The clock of RemovalRule is paused in tests, so the resolver need not wait for it.
+        akka.cluster.split-brain-resolver.stable-after = 1 s
         analytics.lease.lease-operation-timeout = {{Duration}}
         """;
 

@@ -14,6 +14,7 @@ internal sealed class MemberRemovals(ClusterSystem system, ClusterRegistrar regi
     private static readonly TimeSpan LeaveGossipLimit = TimeSpan.FromSeconds(1);
 
     private readonly long createdAt = time.GetTimestamp();
+    private readonly Reachability reachability = new(system.Cluster, time);
     private readonly Dictionary<string, KnownMember> known = new(StringComparer.Ordinal);
 
     /// <exception cref="StoreUnavailableException">The store is unreachable. The next call repeats the work.</exception>
@@ -25,6 +26,7 @@ internal sealed class MemberRemovals(ClusterSystem system, ClusterRegistrar regi
         var departed = known.Keys.Except(members.Keys).ToList();
         var haveMostPortsFailed = 2 * members.Keys.Count(ports.HasFailed) > members.Count + 1;
         var rows = registrar.Rows;
+        reachability.Update();
         List<Removal> ended = [];
         foreach (var (name, member) in members)
         {
@@ -67,6 +69,8 @@ internal sealed class MemberRemovals(ClusterSystem system, ClusterRegistrar regi
         return new RemovalRule
         {
             Status = member.Status,
+            IsUnreachable = reachability.HasLost(member),
+            IsInMajority = reachability.IsInMajority,
             HasPortClosed = ports.HasClosed(name),
             HasMissedHeartbeat = row is not null && registrar.HasSeenSilence(row, HeartbeatMissedAfter),
             HasLostStore = row is not null && mayJudgeStore && registrar.HasSeenSilence(row, StoreLostAfter),
@@ -80,6 +84,7 @@ internal sealed class MemberRemovals(ClusterSystem system, ClusterRegistrar regi
         {
             case RemovalCause.Replaced: logger.MemberEnded(row!.Entry.Node, "its row in the store no longer names this member"); break;
             case RemovalCause.PortClosed: logger.MemberEnded(row!.Entry.Node, $"its port {PortStatus.EndpointOf(row.Entry.Member)} has closed"); break;
+            case RemovalCause.Unreachable: logger.MemberUnreachable(row?.Entry.Node ?? removal.Member.Address.ToString()); break;
             case RemovalCause.WithoutStore: logger.NodeWithoutStore(row!.Entry.Node, row.AgeMs / 1000.0); break;
         }
 

@@ -2,7 +2,7 @@ using Akka.Cluster;
 
 namespace Analytics.Actors.Node.Membership.Peers;
 
-/// <summary>Why a member is removed without the failure detector.</summary>
+/// <summary>Why a member is removed.</summary>
 internal enum RemovalCause
 {
     None,
@@ -17,12 +17,17 @@ internal enum RemovalCause
 
     /// <summary>The member responds, but cannot make progress on its shards.</summary>
     WithoutStore,
+
+    Unreachable,
 }
 
 /// <summary>
-/// The facts about one other member, and the rule that decides from them. A wrong removal is safe because of the epoch fence. A member that is only slow
-/// has none of these facts against it, so the failure detector decides about it.
+/// The facts about one other member, and the rule that decides from them. A wrong removal is safe because of the epoch fence.
 /// </summary>
+/// <remarks>
+/// If two members cannot reach each other, both apply this rule, and the store accepts only the first removal. Akka's split-brain resolver would remove
+/// both, and with competing leaders the whole cluster. It therefore waits longer, and decides only what this rule leaves open.
+/// </remarks>
 internal sealed record RemovalRule
 {
     public required MemberStatus Status { get; init; }
@@ -39,6 +44,12 @@ internal sealed record RemovalRule
 
     public bool HasLostStore { get; init; }
 
+    /// <inheritdoc cref="Reachability.HasLost"/>
+    public bool IsUnreachable { get; init; }
+
+    /// <inheritdoc cref="Reachability.IsInMajority"/>
+    public bool IsInMajority { get; init; }
+
     /// <summary>True if a graceful leave explains the cause. The gossip about its end may still be on its way.</summary>
     public bool MayHaveLeft => Status is MemberStatus.Leaving or MemberStatus.Exiting;
 
@@ -49,6 +60,8 @@ internal sealed record RemovalRule
         { HasPortClosed: true, HaveMostPortsFailed: false } => RemovalCause.PortClosed,
         { HasPortClosed: true, HasMissedHeartbeat: true } => RemovalCause.PortClosed,
         { HasLostStore: true, Status: MemberStatus.Up } => RemovalCause.WithoutStore,
+        { IsUnreachable: true, IsInMajority: true } => RemovalCause.Unreachable,
+        { IsUnreachable: true, HasMissedHeartbeat: true } => RemovalCause.Unreachable,
         _ => RemovalCause.None,
     };
 }

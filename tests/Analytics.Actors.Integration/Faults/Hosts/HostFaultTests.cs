@@ -12,19 +12,24 @@ public class HostFaultTests(HostServers servers) : IClassFixture<HostServers>
     private const string Removal = "MemberRemoved: ", PatientClients = "kafka.common.socket.timeout.ms=300000";
 
     [HostsFact(needsKafka: true)]
-    public async Task Of_two_nodes_that_cannot_reach_each_other_one_stays_out_and_names_the_other()
+    public Task Of_two_nodes_that_cannot_reach_each_other_one_stays_out_and_names_the_other() => CutAsync(2, 3, witness: 1);
+
+    [HostsFact(needsKafka: true)]
+    public Task One_removal_settles_a_cut_between_the_oldest_node_and_another() => CutAsync(1, 2, witness: 3);
+
+    private async Task CutAsync(int one, int other, int witness)
     {
         await using var run = new HostRun(servers) { ToleratesPauses = false };
         await run.StartAsync(3);
-        run.Cut("node-2", "node-3");
+        run.Cut($"node-{one}", $"node-{other}");
 
-        await run.ReportsAsync(run[1], ":8002: the connection timed out after 3 s. Open this port");
-        await Wait.UntilAsync(async () => await RunsShardsAsync(2) != await RunsShardsAsync(3), HostRun.Limit, run.Cluster.State);
-        await run.WorksAsync(run[1], await RunsShardsAsync(2) ? run[2] : run[3]);
-        run.Logged(Removal).ShouldBeInRange(1, 2);
+        await run.ReportsAsync(run[witness], ":8002: the connection timed out after 3 s. Open this port");
+        await Wait.UntilAsync(async () => await RunsShardsAsync(one) != await RunsShardsAsync(other), HostRun.Limit, run.Cluster.State);
+        await run.WorksAsync(run[witness], await RunsShardsAsync(one) ? run[one] : run[other]);
+        run.Logged(Removal).ShouldBe(1);
 
-        run.Network.AllowPackets("node-2", "node-3");
-        run.Network.AllowPackets("node-3", "node-2");
+        run.Network.AllowPackets($"node-{one}", $"node-{other}");
+        run.Network.AllowPackets($"node-{other}", $"node-{one}");
         await run.WorksAsync(run[1], run[2], run[3]);
         await run.VerifyAsync();
 

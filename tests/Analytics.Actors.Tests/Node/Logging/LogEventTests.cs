@@ -23,7 +23,7 @@ public partial class LogEventTests
         10=AnswerLate 11=ShardReleased 12=SourcePositioned 13=PartitionStopped 14=Gap 15=LoopFailed 16=NewPartition 20=BatchRevised 21=BatchForgotten
         22=OutputTakenBack 24=DeadLetterClosed 25=StationSteered 26=RecordMisplaced 27=HandlerFailed 28=HandlerFinished
         30=ConfigurationTakenOver 31=ConfigurationApplied 32=ShardTakenOver
-        33=ShardFenced 34=EntriesNoticed 40=ModuleLoaded 41=ModuleOutput 42=ModuleRaised 43=RecordStoppedNode 50=MemoryReturned
+        33=ShardFenced 34=EntriesNoticed 40=ModuleLoaded 41=ModuleOutput 42=ModuleRaised 43=RecordStoppedNode 44=ShardFailed 50=MemoryReturned
         51=RuntimeSettings 60=Warming 61=WarmingFinished 62=SourceSilent 63=SourceResumed
         64=RecordsOutOfOrder 65=ResultsNotAwaited 66=InputStalled 67=TableAfterHistory 100=NodeStarted
         101=NodeLeaving 102=NodeStopped 103=NodeWaits 104=NodeWarning 105=LoopHangs 106=StoreUpgraded 107=Reshard 108=TelemetryNotSent 109=CommitsLost 110=EmbeddedNodeFailed
@@ -32,7 +32,7 @@ public partial class LogEventTests
         401=ConfigurationDiffers 402=SettingsWithoutEffect 403=LargeRecords 404=PipelineReloaded 405=PipelineNotReloaded 500=NodeJoining
         501=JoinWaitsForStore 502=MemberRemoved 503=MembershipFailed 504=NodeWithoutStore 505=NodeDown 506=NodeDismissed 507=NodeVanished
         508=StrangerRefused 509=HeartbeatFailed 510=HeartbeatNotStored 511=LeaveNotStored 512=ClocksDiffer 513=MemberEnded 514=PeerUnreachable 515=ClockStepped
-        600=HttpStarted 601=GrpcNotStarted 602=TokensWithoutTls
+        516=MemberUnreachable 600=HttpStarted 601=GrpcNotStarted 602=TokensWithoutTls
         603=AccessRefused 604=JwtKeysUnavailable 605=PeerRefused 606=Steered 607=RequestFailed 700=KafkaClientMessage 701=AkkaMessage
         800=HistoryFeedStarted 801=HistoryFailed 802=HistoryRecovered 803=HistoryRepositioned 804=HistoryRecordSkipped
         900=NotificationSent 901=NotificationFailed 902=UploadDivided 1000=ClientWarning

@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Node.Membership.Peers;
 
 namespace Analytics.Actors.Tests.Node.Membership;
 
@@ -86,6 +87,26 @@ public class LossTests
         await members.Events.WaitUntil(seen => seen.Skip(before).Any(notification => notification.What == "lost"));
         // The next incarnation has a different address, which is not blocked.
         await members.RecoverAsync(members.AwaitShared(before + 1, "one", "two", "three"));
+    }
+
+    [Theory]
+    [InlineData("one", "two")]
+    [InlineData("two", "three")]
+    public async Task Of_two_members_that_cannot_reach_each_other_only_one_is_removed(string left, string right)
+    {
+        string[] nodes = ["one", "two", "three"];
+        await using var members = new Members();
+        foreach (var node in nodes) await members.StartAsync(node, settings: "akka.cluster.split-brain-resolver.stable-after = 1 h");
+        await members.AwaitShared(nodes);
+        (members[left].Firewall[right], members[right].Firewall[left]) = (PortState.Silent, PortState.Silent);
+
+        await Task.WhenAll(members[left].Cut(members[right]), members[right].Cut(members[left]));
+
+        await members.AdvanceUntilAsync(() => nodes.Any(node => members[node].Log.Of("NodeWaits").Count > 0));
+        var removed = nodes.Single(node => members[node].Log.Of("MemberRemoved").Count > 0);
+        removed.ShouldBeOneOf(left, right);
+        await members.AwaitShared([.. nodes.Where(node => node != removed)]);
+        nodes.Sum(node => members[node].Log.Of("MemberRemoved").Count).ShouldBe(1);
     }
 
     [Fact]
