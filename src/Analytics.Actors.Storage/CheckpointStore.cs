@@ -50,7 +50,7 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
     {
         ArgumentException.ThrowIfNullOrEmpty(group);
         ArgumentOutOfRangeException.ThrowIfLessThan(shardCount, 1);
-        var identity = await IdempotentAsync(WriteKind.Other, session => Schema.OpenAsync(session, group, shardCount, earlierNodes), cancellation)
+        var identity = await IdempotentAsync(WriteKind.Other, session => Schema.OpenAsync(session, group, shardCount, earlierNodes, cancellation), cancellation)
             .ConfigureAwait(false);
         seen = new SeenCommits();
         storeId = identity.StoreId;

@@ -12,12 +12,13 @@ internal static class Schema
     /// Migrates and pins the store. Call this inside a transaction. If several nodes open a database concurrently, the first creates everything and the
     /// others find it complete.
     /// </summary>
-    public static async ValueTask<StoreIdentity> OpenAsync(StoreSession session, string group, int shardCount, EarlierNodes earlierNodes)
+    public static async ValueTask<StoreIdentity> OpenAsync(
+        StoreSession session, string group, int shardCount, EarlierNodes earlierNodes, CancellationToken cancellation)
     {
         await session.LockSchemaAsync(hasTimeout: true).ConfigureAwait(false);
         var version = await ReadVersionAsync(session).ConfigureAwait(false);
         await earlierNodes.RequireStoppedAsync(session, version).ConfigureAwait(false);
-        await MigrateAsync(session, version).ConfigureAwait(false);
+        await MigrateAsync(session, version, cancellation).ConfigureAwait(false);
         return await PinAsync(session, group, shardCount).ConfigureAwait(false);
     }
 
@@ -34,9 +35,9 @@ internal static class Schema
 
     /// <summary>Applies the missing migrations. Call this inside a transaction that holds the schema lock.</summary>
     /// <param name="version">The schema version, read under that lock.</param>
-    public static async ValueTask MigrateAsync(StoreSession session, int version)
+    public static async ValueTask MigrateAsync(StoreSession session, int version, CancellationToken cancellation = default)
     {
-        await session.ApplyAsync(Migrations.VersionTable).ConfigureAwait(false);
+        await session.ApplyAsync(Migrations.VersionTable, cancellation).ConfigureAwait(false);
         List<Migration> missing = [.. Migrations.All.Where(migration => migration.Number > version)];
         if (version > 0 && missing.Count > 0)
             await session.LockTablesAsync([.. missing.SelectMany(step => step.Tables.Concat(step.AlteredTables)).Distinct()]).ConfigureAwait(false);
@@ -44,7 +45,7 @@ internal static class Schema
         {
             // Restoring a backup from before this migration over a newer database may leave the migration's tables behind.
             if (version > 0) foreach (var table in migration.Tables) session.Add($"DROP TABLE IF EXISTS {table}");
-            await session.ApplyAsync(migration).ConfigureAwait(false);
+            await session.ApplyAsync(migration, cancellation).ConfigureAwait(false);
             if (migration.RewritePipeline is { } rewrite) await ConfigQueries.RewriteAsync(session, rewrite).ConfigureAwait(false);
             session.Add("INSERT INTO schema_version (version, name, applied_by) VALUES ($1, $2, $3)", migration.Number, migration.Name, Migrations.Binary);
         }

@@ -69,7 +69,7 @@ internal abstract class StoreSession
     public virtual ValueTask LockTablesAsync(IReadOnlyList<string> tables) => ValueTask.CompletedTask;
 
     /// <summary>Runs the statements of one migration.</summary>
-    public abstract ValueTask ApplyAsync(Migration step);
+    public abstract ValueTask ApplyAsync(Migration step, CancellationToken cancellation = default);
 
     /// <summary>Runs a query and waits for its rows.</summary>
     public ValueTask<List<T>> ReadAsync<T>(string sql, Func<ISqlRow, T> row, params ReadOnlySpan<SqlValue> values) => SentAsync(Query(sql, row, values));

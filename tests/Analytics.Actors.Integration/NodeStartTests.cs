@@ -32,7 +32,7 @@ public class NodeStartTests
         using var node = Start(folder, $"kafka.bootstrapServers={address}", $"store.path={folder.File("node.db")}");
         await node.LineAsync(line => line.Contains("Effective configuration", StringComparison.Ordinal), EndLimit);
         node.Send(Signal.Terminate);
-        (await node.ExitAsync(EndLimit)).ShouldBe(1, node.State());
+        (await node.ExitAsync(EndLimit)).ShouldBe(0, node.State());
     }
 
     [Fact]

@@ -97,6 +97,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
             await rollback.ReviewCrashAsync(predecessor, startedAt, node.ConfigurationWatcher.CatchUpAsync, cancellation).ConfigureAwait(false);
             var edits = dependencies.AlignsShards ? null : new PipelineFileEdits(context, node);
             if (edits is not null) await edits.ApplyAsync(cancellation).ConfigureAwait(false);
+            cancellation.ThrowIfCancellationRequested();
             return Start(node, rollback, edits);
         }
         catch

@@ -155,17 +155,18 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
     public override ValueTask LockTablesAsync(IReadOnlyList<string> tables) => MigrationLocks.TakeAsync(this, tables);
 
     // Building an index takes as long as its table is large. A timeout would undo the work at every start.
-    public override ValueTask ApplyAsync(Migration step) => RunAsync(step.PostgreSql, timeoutSeconds: 0);
+    public override ValueTask ApplyAsync(Migration step, CancellationToken cancellation = default) =>
+        RunAsync(step.PostgreSql, timeoutSeconds: 0, cancellation);
 
     /// <summary>Runs a script of several statements, which a batch does not accept as one command.</summary>
     /// <param name="timeoutSeconds">Replaces the connection's command timeout. Zero means no limit.</param>
-    public async ValueTask RunAsync(string sql, int? timeoutSeconds = null)
+    public async ValueTask RunAsync(string sql, int? timeoutSeconds = null, CancellationToken cancellation = default)
     {
         await SendAsync().ConfigureAwait(false);
         await using var command = connection.CreateCommand();
         command.CommandText = sql;
         command.CommandTimeout = timeoutSeconds ?? connection.CommandTimeout;
-        await command.ExecuteNonQueryAsync(CancellationToken.None).ConfigureAwait(false);
+        await command.ExecuteNonQueryAsync(cancellation).ConfigureAwait(false);
     }
 
     /// <summary>

@@ -10,6 +10,8 @@ namespace Analytics.Actors.Storage.Sqlite;
 /// </summary>
 internal sealed class SqliteSession : StoreSession, IDisposable
 {
+    private const int InstructionsPerCheck = 10_000;
+
     private readonly SqliteConnection connection;
     private readonly Dictionary<string, SqliteStatement> statements = [];
 
@@ -93,9 +95,23 @@ internal sealed class SqliteSession : StoreSession, IDisposable
     // Nothing to check, because the exclusive lock excludes other connections. See Open.
     public override ValueTask RequireUnusedAsync(bool mayForce) => ValueTask.CompletedTask;
 
-    public override ValueTask ApplyAsync(Migration step)
+    public override ValueTask ApplyAsync(Migration step, CancellationToken cancellation = default)
     {
-        Run(step.Sqlite);
+        // A handler also sees a cancellation between two statements, which sqlite3_interrupt would miss.
+        raw.sqlite3_progress_handler(Database, InstructionsPerCheck, _ => cancellation.IsCancellationRequested ? 1 : 0, null);
+        try
+        {
+            Run(step.Sqlite);
+        }
+        catch (SqliteException failure) when (failure.SqliteErrorCode == raw.SQLITE_INTERRUPT)
+        {
+            throw new OperationCanceledException(cancellation);
+        }
+        finally
+        {
+            raw.sqlite3_progress_handler(Database, 0, null, null);
+        }
+
         return ValueTask.CompletedTask;
     }
 

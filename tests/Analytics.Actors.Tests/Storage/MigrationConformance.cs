@@ -72,6 +72,26 @@ public abstract class MigrationConformance
     }
 
     [Fact]
+    public async Task A_canceled_migration_ends_at_once_and_leaves_nothing_behind()
+    {
+        var endless = new Migration(1, "endless", """
+            CREATE TABLE started (id Long);
+            INSERT INTO started WITH RECURSIVE counter (id) AS (SELECT 1 UNION ALL SELECT id FROM counter) SELECT count(*) FROM counter;
+            """);
+        using var stop = new CancellationTokenSource();
+
+        await Should.ThrowAsync<OperationCanceledException>(() => UseAsync(async session =>
+        {
+            session.Add("BEGIN");
+            stop.CancelAfter(200);
+            await session.ApplyAsync(endless, stop.Token);
+            return true;
+        }).EventuallyAsync());
+
+        await RunAsync("CREATE TABLE started (id bigint)");
+    }
+
+    [Fact]
     public async Task A_migration_that_fails_leaves_nothing_behind()
     {
         // A foreign table has the name of the last table in the first migration.

@@ -60,7 +60,8 @@ internal static class NodeCommand
         await using var manager = new SystemdService(new NodeFacade(node), logger);
         try
         {
-            await served.StartAsync(stop).ConfigureAwait(false);
+            // Some steps cannot be canceled, such as the constructor of a module.
+            await Task.Run(() => served.StartAsync(stop), stop).WaitAsync(stop).ConfigureAwait(false);
             manager.Started();
         }
         catch (EndpointUnavailableException wrong)
@@ -69,8 +70,8 @@ internal static class NodeCommand
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
-            await error.WriteLineAsync("The node was stopped by a signal during startup.").ConfigureAwait(false);
-            return CommandRoot.Failed;
+            await output.WriteLineAsync("The node was stopped during startup.").ConfigureAwait(false);
+            return CommandRoot.Done;
         }
         catch (Exception failure)
         {
