@@ -42,6 +42,24 @@ public sealed class CSharpProjectTests : IDisposable
     }
 
     [Fact, Trait(Tier.Trait, Tier.Gate)]
+    public async Task What_a_module_writes_to_the_descriptor_of_standard_output_stays_out_of_the_trace()
+    {
+        await BuildAsync("", """
+            public sealed class Native
+            {
+                public object Call(JsonElement input)
+                {
+                    Console.OpenStandardOutput().Write("from a library\n"u8);
+                    return new { value = "done" };
+                }
+            }
+            """);
+        var run = await TraceAsync("Native");
+        run.Values.ShouldBe(["done", "done", "done"], run.Errors);
+        run.Errors.ShouldContain("from a library");
+    }
+
+    [Fact, Trait(Tier.Trait, Tier.Gate)]
     public async Task A_module_keeps_newer_libraries_whose_types_do_not_reach_the_node()
     {
         await BuildAsync(Newer(NewerLibraries.Json, NewerLibraries.Http) + ExtensionUsings + CoreIn(AppContext.BaseDirectory), CountingModule);

@@ -5,17 +5,19 @@ namespace Analytics.Actors.Tool.Terminal;
 /// <summary>Keeps standard output for the results of a command that runs modules. A module's native libraries write to descriptor 1 directly.</summary>
 internal static partial class StandardOutput
 {
-    private const int Output = 1, Error = 2;
+    private const int Output = 1, Error = 2, BufferChars = 16 * 1024;
     private static readonly string[] Paths = ["/dev/stdout", "/dev/fd/1"];
 
-    /// <summary>Points descriptor 1 to standard error. The console's writer has its own descriptor, so it must already exist.</summary>
+    /// <summary>Points descriptor 1 to standard error. Only <see cref="Console.Out"/> still leads to standard output.</summary>
     /// <returns>The arguments, in which a path of standard output still leads there.</returns>
     public static string[] Reserve(string[] args)
     {
         // The console asks only once.
         _ = Console.IsOutputRedirected;
-        var original = FormattableString.Invariant($"/dev/fd/{dup(Output)}");
+        var copy = dup(Output);
         _ = dup2(Error, Output);
+        Console.SetOut(new StreamWriter(new DescriptorStream(copy), Console.OutputEncoding, BufferChars) { AutoFlush = true });
+        var original = FormattableString.Invariant($"/dev/fd/{copy}");
         return Array.ConvertAll(args, argument =>
         {
             var value = argument.StartsWith("--", StringComparison.Ordinal) ? argument[(argument.IndexOf('=') + 1)..] : argument;
