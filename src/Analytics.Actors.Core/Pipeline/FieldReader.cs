@@ -50,14 +50,19 @@ internal static class FieldReader
     public static List<FieldSelection> ReadList(ConfigurationValue value, FieldFeatures features)
     {
         var fields = new List<FieldSelection>();
+        HashSet<string> names = [];
+        // A window stores the converted time in place of the original, so it cannot provide both forms.
+        Dictionary<string, bool> isLocalTimeBySource = new(StringComparer.OrdinalIgnoreCase);
         var entries = value.List("a list of fields");
         if (entries is { Count: 0 }) value.Reject("must contain at least one field");
         foreach (var entry in entries ?? [])
         {
             if (Read(entry, features) is not { } field) continue;
-            if (fields.Any(other => other.Name == field.Name))
+            var isLocalTime = field.Type == FieldType.LocalTime;
+            isLocalTimeBySource.TryAdd(field.Source, isLocalTime);
+            if (!names.Add(field.Name))
                 entry.Reject($"the field name \"{field.Name}\" is used twice. Rename one field with \"as\"");
-            else if (fields.Any(other => ConflictsInForm(field, other)))
+            else if (isLocalTimeBySource[field.Source] != isLocalTime)
                 entry.Reject(
                     $"the field \"{field.Source}\" is selected both with and without \"type\": \"localTime\". Use the same type for both");
             else fields.Add(field);
@@ -65,11 +70,6 @@ internal static class FieldReader
 
         return fields;
     }
-
-    // A window stores the converted time in place of the original, so it cannot provide both forms.
-    private static bool ConflictsInForm(FieldSelection one, FieldSelection other) =>
-        one.Source.Equals(other.Source, StringComparison.OrdinalIgnoreCase)
-            && (one.Type == FieldType.LocalTime) != (other.Type == FieldType.LocalTime);
 
     private static FieldSelection? Read(ConfigurationValue entry, FieldFeatures features)
     {
