@@ -89,6 +89,7 @@ internal static class Simulator
         ShardCount = scenario.Shards,
         StoreId = "5eed5eed5eed",
         DetailedEvents = true,
+        SingleRejectionsMax = scenario.Shards % 2,
         EnvelopeBytesMax = scenario.EnvelopeBytesMax,
         CallsMax = scenario.CallsMax,
         BusyCallsOf = _ => scenario.BusyCalls,

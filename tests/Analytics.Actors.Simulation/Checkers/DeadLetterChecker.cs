@@ -25,20 +25,29 @@ internal sealed class DeadLetterChecker(Cluster cluster, Workload workload)
             var deadLetter = JsonDocument.Parse(record.Value).RootElement;
             var reason = deadLetter.GetProperty("reason").GetString()!;
             if (Explained.Contains(reason)) continue;
-            var place = (deadLetter.GetProperty("topic").GetString()!, deadLetter.GetProperty("partition").GetInt32(), deadLetter.GetProperty("offset")
-                .GetInt64(),
-                deadLetter.GetProperty("index").GetInt32());
             _ = Origin.TryParse(record.Origin, out var origin);
-            if (reason != "invalid-id" || !expected.Contains(place))
-                report(new Finding($"a dead letter that nothing explains: {deadLetter}", $"{place.Item1}[{place.Item2}]"));
-            // An output may be repeated under another store id, which its origin shows.
-            else if (!seen.Add((origin.Store, place))) report(new Finding($"two dead letters of item {place}", $"{place.Item1}[{place.Item2}]"));
-            found.Add(place);
+            foreach (var place in PlacesOf(deadLetter))
+            {
+                var subject = $"{place.Topic}[{place.Partition}]";
+                if (reason != "invalid-id" || !expected.Contains(place)) report(new Finding($"a dead letter that nothing explains: {deadLetter}", subject));
+                // An output may be repeated under another store id, which its origin shows.
+                else if (!seen.Add((origin.Store, place))) report(new Finding($"two dead letters of item {place}", subject));
+                found.Add(place);
+            }
         }
 
         foreach (var place in expected.Where(place => !found.Contains(place)
             && !cluster.Checkers.IsSkipped(new TopicPartition(place.Topic, place.Partition), place.Offset)))
             report(new Finding($"no dead letter of item {place}", $"{place.Topic}[{place.Partition}]"));
+    }
+
+    private static IEnumerable<(string Topic, int Partition, long Offset, int Index)> PlacesOf(JsonElement deadLetter)
+    {
+        var isList = deadLetter.GetProperty("detail").GetString()!.StartsWith("This dead letter lists", StringComparison.Ordinal);
+        JsonElement[] items = isList ? [.. JsonElement.Parse(deadLetter.GetProperty("bytes").GetBytesFromBase64()).EnumerateArray()] : [deadLetter];
+        return items.Select(item => (
+            deadLetter.GetProperty("topic").GetString()!, deadLetter.GetProperty("partition").GetInt32(), deadLetter.GetProperty("offset").GetInt64(),
+            item.GetProperty("index").GetInt32()));
     }
 }
 

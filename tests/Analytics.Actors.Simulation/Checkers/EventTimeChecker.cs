@@ -144,6 +144,12 @@ internal sealed class EventTimeChecker(Cluster cluster)
     // Each dead letter means that one module did not receive the entry.
     private void Reject(DeadLetter deadLetter, Action<Finding> report)
     {
+        if (deadLetter.Form == RejectedForm.Items)
+        {
+            foreach (var item in RejectedItems.Of(deadLetter)) Reject(item, report);
+            return;
+        }
+
         var entry = EntriesOf(deadLetter.Source, deadLetter.Offset, deadLetter.Index).Single();
         var key = (deadLetter.Station, entry.Value);
         deadLetters[key] = deadLetters.GetValueOrDefault(key) + 1;

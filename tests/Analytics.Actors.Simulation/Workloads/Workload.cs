@@ -186,7 +186,8 @@ internal sealed partial class Workload
         List<int> bad = [];
         foreach (var station in chosen)
         {
-            if (world.Chance(0.05))
+            // Several bad items of a record share a dead letter.
+            for (var badCount = world.Chance(0.05) ? 3 : 0; badCount > 0; badCount--)
             {
                 bad.Add(items.Count);
                 items.Add(new { stationId = 0, otherId = 0, value });

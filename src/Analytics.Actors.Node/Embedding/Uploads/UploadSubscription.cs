@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Routing;
-using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Groups;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.LogEvents;

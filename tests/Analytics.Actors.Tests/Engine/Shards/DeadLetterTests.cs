@@ -83,6 +83,29 @@ public class DeadLetterTests
     }
 
     [Fact]
+    public void A_record_with_many_invalid_items_has_few_dead_letters_from_which_all_items_are_replayed()
+    {
+        const int Items = 3_000;
+        var node = new CoreNode(Numbers.Replace("\"window\": 9", $"\"window\": {Items}"), new CoreNodeOptions { Shards = 2 });
+        var items = Enumerable.Range(0, Items).Select(number => $$"""{"stationId":"S{{number % 3}}","value":"text {{number}}"}""");
+        node.Produce(Meters, $"[{string.Join(',', items)}]");
+        node.Advance(10_000);
+
+        var rows = Rows(node);
+        rows.Count.ShouldBeInRange(100, 210);
+        rows.ShouldAllBe(row => row.DeadLetter.Bytes.Length == row.DeadLetter.Length);
+        node.DeadLetters.Count.ShouldBe(rows.Count);
+
+        node.Restart(PipelineFiles.Valid(Anything.Replace("\"window\": 9", $"\"window\": {Items}")));
+        Request(node);
+        node.Advance(10_000);
+
+        ((string[])["S0", "S1", "S2"]).SelectMany(station => JsonNode.Parse(Values(node, station))!.AsArray().Select(value => (string)value!)).Order()
+            .ShouldBe(Enumerable.Range(0, Items).Select(number => $"text {number}").Order());
+        Rows(node).ShouldAllBe(row => row.State == DeadLetterState.Replayed);
+    }
+
+    [Fact]
     public void A_replay_opens_its_own_event_time_window()
     {
         static string Windowed(string topic) =>

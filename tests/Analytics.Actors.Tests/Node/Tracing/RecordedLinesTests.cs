@@ -35,6 +35,11 @@ public class RecordedLinesTests
     }
 
     [Fact]
+    public void A_very_deep_line_is_refused_with_its_cause() =>
+        Should.Throw<Exception>(() => Read($$"""{"topic": "T", "value": {{new string('[', 400_000)}}{{new string(']', 400_000)}}}"""))
+            .Message.ShouldContain("in:1: the value is nested too deeply");
+
+    [Fact]
     public void Recorded_records_are_parsed_into_their_fields()
     {
         var records = Read("""

@@ -47,6 +47,23 @@ public class AsyncModuleTests
     }
 
     [Fact]
+    public async Task A_task_factory_of_the_module_does_not_affect_its_calls()
+    {
+        // The eager factory of Python 3.12 finishes a call before it returns the task. This one also works in earlier versions.
+        await using var folder = Create("""
+            def factory(loop, coroutine, **options):
+                task = loop.create_future()
+                try: coroutine.send(None)
+                except StopIteration as stop: task.set_result(stop.value)
+                return task
+            async def load(settings): asyncio.get_running_loop().set_task_factory(getattr(asyncio, "eager_task_factory", factory))
+            async def f(station, data): return {"id": station}
+            """).Use();
+
+        Text((await folder.CallAsync()).Json).ShouldBe("""{"id":"S1"}""");
+    }
+
+    [Fact]
     public async Task The_calls_of_a_decorated_function_run_concurrently_on_the_loop_of_load()
     {
         await using var folder = Create("""

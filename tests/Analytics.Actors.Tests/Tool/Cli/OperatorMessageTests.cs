@@ -28,6 +28,21 @@ public sealed class OperatorMessageTests
     }
 
     [Fact]
+    public async Task A_pipeline_beyond_the_request_limit_is_refused_for_its_size()
+    {
+        using var files = new LogFiles();
+        using var broker = LiveNode.StartBroker(LiveNode.Meters);
+        await using var node = new LiveNode(broker, files.PathOf(""), LiveNode.Meters, TestModule.Summary("m"));
+        await node.StartAsync();
+        await node.WaitReadyAsync();
+        await File.WriteAllTextAsync(files.PathOf("large.json"), $$"""
+            {"topics": {"METERS": {} }, "modules": {"m": {"topics": ["METERS"], "settings": {"text": "{{new string('x', 8 << 20)}}"} } } }
+            """);
+
+        (await CommandRun.AtAsync(node, "config", "apply", files.PathOf("large.json"))).Error.ShouldContain("The limit is 4 MB");
+    }
+
+    [Fact]
     public async Task Config_show_prints_the_versions_before_the_pipeline()
     {
         using var files = new LogFiles();

@@ -52,6 +52,24 @@ public sealed class SendAndResultsTests : IClassFixture<BrokerFixture>, IDisposa
     }
 
     [Fact]
+    public async Task A_repeated_upload_is_printed_once_and_a_station_may_begin_with_an_at_sign()
+    {
+        using var producer = new PartitionProducer(fixture.Options);
+        foreach (var sequence in (int[])[0, 1, 0, 1, 2])
+        {
+            var sent = new TaskCompletionSource<SendOutcome>(TaskCreationOptions.RunContinuationsAsynchronously);
+            var upload = Encoding.UTF8.GetBytes($$"""{"batch_id": "METERS:0:{{sequence}}", "stations": [{"n": {{sequence}}, "station_id": "@S1"}]}""");
+            RecordHeader[] headers = [new("aa-origin", Encoding.UTF8.GetBytes($"c0decafe0123.0.0.{sequence}"))];
+            producer.Send(new TopicPartition(output, 0), null, upload, headers, 1_762_225_200_000 + sequence, sent.SetResult);
+            await sent.Task;
+        }
+
+        var run = await RunAsync("results", "peak_power", "--json", "--station", "@S1");
+
+        run.Lines.Select(line => (int)JsonNode.Parse(line)!["result"]!["n"]!).ShouldBe([2, 1, 0], run.Error);
+    }
+
+    [Fact]
     public async Task The_frames_of_a_log_arrive_with_their_charger_and_their_time()
     {
         var topic = fixture.NewTopic(2);

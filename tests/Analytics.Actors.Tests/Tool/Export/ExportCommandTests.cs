@@ -53,6 +53,30 @@ public sealed class ExportCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task The_calls_of_different_stations_run_concurrently_and_the_rows_keep_their_order()
+    {
+        // The first call of each of these stations returns only while the other one runs.
+        await File.WriteAllTextAsync(PathOf("counter.py"), """
+            import asyncio, pathlib
+            async def count(station, data):
+                here = pathlib.Path(__file__).parent
+                (here / station).touch()
+                while not ((here / "s1").exists() and (here / "s2").exists()): await asyncio.sleep(0.01)
+                return {"sum": data.get("sum", 0) + int(data["kw"][-1])}
+            """);
+        await File.WriteAllTextAsync(PathOf("node.json"), """
+            {"pipeline": "pipeline.json", "kafka": {"bootstrapServers": "127.0.0.1:9"}, "store": {"path": "unused.db"},
+             "code": {"folders": ["."]}, "pools": {"default": 2}}
+            """);
+        await File.WriteAllLinesAsync(PathOf("records.jsonl"), Enumerable.Range(0, 3).SelectMany(hour => new[] { Load(hour, "s1"), Load(hour, "s2") }));
+
+        var rows = Rows(await CommandRun.RunAsync(
+            "export", "--module", "counter", "--config", PathOf("node.json"), "--records", PathOf("records.jsonl"), "--out", "-"));
+
+        rows.Select(row => $"{row["station"]} {row["input"]!["sum"]}").ShouldBe(["s1 ", "s2 ", "s1 10", "s2 10", "s1 21", "s2 21"]);
+    }
+
+    [Fact]
     public async Task Every_keeps_the_first_input_of_each_station_and_interval()
     {
         var records = Enumerable.Range(2, 12).SelectMany(hour => new[] { Load(hour, "s1"), Load(hour, "s2") });

@@ -11,6 +11,27 @@ namespace Analytics.Actors.Tests.Tool.Topics;
 public class UploadTailTests
 {
     [Fact]
+    public async Task A_scan_reads_about_as_many_records_as_its_results_need()
+    {
+        using var broker = EmbeddedBroker.Start(1, new Dictionary<string, int> { ["OUT"] = 1 });
+        var options = KafkaClientOptions.ForEmbeddedBroker(broker.BootstrapServers);
+        using var producer = new PartitionProducer(options);
+        var upload = Encoding.UTF8.GetBytes($$"""{"batch_id": "b", "stations": [{{string.Join(',', Enumerable.Repeat("{\"station_id\": \"S\"}", 100))}}]}""");
+        await Task.WhenAll(Enumerable.Range(0, 500).Select(number =>
+        {
+            var sent = new TaskCompletionSource<SendOutcome>(TaskCreationOptions.RunContinuationsAsynchronously);
+            producer.Send(new TopicPartition("OUT", 0), null, upload, [], 1_800_000_000_000 + number, sent.SetResult);
+            return sent.Task;
+        }));
+        await using var tail = new TopicTail<ModuleUpload>(options, "test", "results", "OUT", (record, _) => ModuleUpload.Read(record, null, null));
+        List<ModuleUpload> read = [];
+
+        await tail.ScanAsync(10_000, read.Add, default);
+
+        read.Count.ShouldBeInRange(100, 120);
+    }
+
+    [Fact]
     public async Task Uploads_of_one_millisecond_are_ordered_by_their_records_and_payloads_have_the_revision_of_their_header()
     {
         using var broker = EmbeddedBroker.Start(1, new Dictionary<string, int> { ["OUT"] = 2 });

@@ -1,4 +1,6 @@
+using System.ComponentModel;
 using System.ComponentModel.DataAnnotations;
+using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Runtime.Loader;
 using Analytics.Actors.Core.Modules;
@@ -140,12 +142,19 @@ public sealed class PlainCounter(IOptions<PlainCounter.Settings> settings, ILogg
         await Task.Yield();
         log.LogInformation("Counting {Input}", input);
         state.N++;
-        return new Result(state.N, settings.Value.Tag);
+        // The converter is found by its name, which needs the module's load context.
+        return new Result(state.N, TypeDescriptor.GetConverter(typeof(Settings)).ConvertToInvariantString(settings.Value)!);
     }
 
     public void Dispose() => http.Dispose();
 
+    [TypeConverter(typeof(TagConverter))]
     public sealed record Settings([MinLength(2)] string Tag);
+
+    public sealed class TagConverter : TypeConverter
+    {
+        public override object ConvertTo(ITypeDescriptorContext? context, CultureInfo? culture, object? value, Type destinationType) => ((Settings)value!).Tag;
+    }
 
     public sealed record Input(double Kw);
 

@@ -31,6 +31,26 @@ public sealed class PlainClassTests
     }
 
     [Fact]
+    public async Task The_deserialization_callback_of_an_input_runs()
+    {
+        var run = await OfAsync("'fields': ['kw']", "", ["'kw': 2"], PlainModule.From("m", new Doubler()));
+        run.ResultsOf("m").ShouldHaveSingleItem().GetProperty("twice").GetDouble().ShouldBe(4);
+    }
+
+    public sealed class Doubler
+    {
+        public object Call(Reading input) => new { twice = input.Twice };
+
+        public sealed record Reading(double Kw) : IJsonOnDeserialized
+        {
+            [JsonIgnore]
+            public double Twice { get; private set; }
+
+            void IJsonOnDeserialized.OnDeserialized() => Twice = 2 * Kw;
+        }
+    }
+
+    [Fact]
     public async Task The_test_kit_rejects_a_misspelled_or_forgotten_module()
     {
         (await Should.ThrowAsync<ArgumentException>(OfAsync("", "", ["'kw': 1"], PlainModule.From("typo", new Counter())))).Message.ShouldContain("\"typo\"");

@@ -1,6 +1,6 @@
 using Analytics.Actors.Core;
 
-namespace Analytics.Actors.Kafka;
+namespace Analytics.Actors.Engine.Checkpoints;
 
 /// <summary>Recognizes the outputs that a node has sent again, among records that are read in the order of their partitions.</summary>
 internal sealed class RepeatFilter

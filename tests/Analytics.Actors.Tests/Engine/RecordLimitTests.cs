@@ -1,0 +1,53 @@
+using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Windows.Items;
+
+namespace Analytics.Actors.Tests.Engine;
+
+/// <summary>Tests that data beyond a stated limit is refused with a reason.</summary>
+[Trait("Tier", "Component")]
+public sealed class RecordLimitTests
+{
+    [Fact]
+    public void A_list_with_too_many_items_is_one_dead_letter() =>
+        Run("\"window\": 1", Enumerable.Repeat("1", RecordLimits.ItemsMax + 1)).DeadLetterReasons.ShouldBe(["too-many-items"]);
+
+    [Fact]
+    public void An_item_with_too_many_fields_is_one_dead_letter()
+    {
+        var fields = string.Join(',', Enumerable.Range(0, RecordLimits.FieldsMax).Select(number => $"\"f{number}\":1"));
+        Run("\"window\": 1", [Item(fields)]).DeadLetterReasons.ShouldBe(["too-many-fields"]);
+    }
+
+    [Fact]
+    public void A_device_beyond_the_limit_of_its_station_is_a_dead_letter()
+    {
+        var devices = Enumerable.Range(0, MergeWindow.DevicesMax + 1).Select(number => Item($"\"code\":\"D{number}\""));
+        var node = Run(""" "mode": "merge", "device": "code", "shape": {"kind": "devices", "member": "devices"} """, devices);
+        node.DeadLetterReasons.ShouldBe(["too-many-devices"]);
+        node.Calls.ShouldHaveSingleItem().Input["devices"]!.AsArray().Count.ShouldBe(MergeWindow.DevicesMax);
+    }
+
+    [Fact]
+    public void Future_tariffs_beyond_the_limit_are_dead_letters()
+    {
+        var tariffs = Enumerable.Range(1, 2 * UpdateGroup.WaitingMax).Select(hour => Item($"\"kw\":1,\"from\":{CoreNode.StartMs + (hour * 3_600_000L)}"));
+        var node = Run(""" "mode": "merge", "fields": ["kw"], "shape": {"kind": "tariff", "from": "from"} """, tariffs);
+        node.DeadLetterReasons.Distinct().ShouldBe(["window-full"]);
+    }
+
+    [Fact]
+    public void A_window_in_which_every_entry_has_its_own_field_is_a_failed_topic_with_the_cause()
+    {
+        var node = Run("\"window\": 2000", Enumerable.Range(0, 2_000).Select(number => Item($"\"f{number}\":1")));
+        ((string)node.Calls.ShouldHaveSingleItem().Input["_data_quality"]!["failed_topics"]!["T"]!).ShouldContain("different fields, but only");
+    }
+
+    private static string Item(string fields) => $$"""{"stationId":"S1",{{fields}}}""";
+
+    private static CoreNode Run(string topic, IEnumerable<string> items)
+    {
+        var node = new CoreNode($$"""{"timeZone": "UTC", "topics": {"T": {"envelope": "list", {{topic}} } }, "modules": {"m": {"topics": ["T"]} } }""");
+        node.Produce("T", $"[{string.Join(',', items)}]");
+        return node;
+    }
+}
