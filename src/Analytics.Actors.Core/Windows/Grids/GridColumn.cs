@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Json;
@@ -223,16 +224,7 @@ internal sealed class GridColumn
 
         var from = integers.AsSpan(start, values.Length);
         var power = GridNumber.PowerOf(decimals);
-        var done = 0;
-        // The vector loop converts missing values like numbers. The last loop replaces them with NaN.
-        for (; done <= from.Length - Vector256<int>.Count; done += Vector256<int>.Count)
-        {
-            var (low, high) = Vector256.Widen(Vector256.Create(from.Slice(done, Vector256<int>.Count)));
-            (Vector256.ConvertToDouble(low) / power).CopyTo(values[done..]);
-            (Vector256.ConvertToDouble(high) / power).CopyTo(values[(done + Vector256<double>.Count)..]);
-        }
-
-        for (; done < from.Length; done++) values[done] = from[done] / power;
+        Divide(from, power, values);
         for (var missing = hasMissing ? from.IndexOf(Missing) : -1; missing >= 0 && missing < from.Length; missing++)
             if (from[missing] == Missing) values[missing] = double.NaN;
     }
@@ -298,6 +290,21 @@ internal sealed class GridColumn
             json = destination.GetSpan(Capacity);
             at = 0;
         }
+    }
+
+    // Missing values are converted like numbers. Precompiled code has no 256-bit vectors, and would be slower than a plain loop.
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private static void Divide(ReadOnlySpan<int> from, double power, Span<double> values)
+    {
+        var done = 0;
+        for (; done <= from.Length - Vector256<int>.Count; done += Vector256<int>.Count)
+        {
+            var (low, high) = Vector256.Widen(Vector256.Create(from.Slice(done, Vector256<int>.Count)));
+            (Vector256.ConvertToDouble(low) / power).CopyTo(values[done..]);
+            (Vector256.ConvertToDouble(high) / power).CopyTo(values[(done + Vector256<double>.Count)..]);
+        }
+
+        for (; done < from.Length; done++) values[done] = from[done] / power;
     }
 
     private static void Copy<T>(ColumnPart part, ReadOnlySpan<T> source, Span<T> target, int width)
