@@ -57,6 +57,7 @@ public sealed class GrowthTests(ITestOutputHelper output)
         ["new keys"] = (size, _) => [List(Range(size).Select(n => Item(n - size, gun: n)))],
         ["new stations"] = (size, _) => [List(Range(size).Select(n => Item(-1, station: n)))],
         ["future times"] = (size, _) => [List(Range(size).Select(n => Item(-1, more: $",\"from\":{CoreNode.StartMs + ((n + 1) * Second)}")))],
+        ["one future time"] = (size, _) => [List(Range(size).Select(n => Item(-1, more: $",\"f{n}\":1,\"from\":{CoreNode.StartMs + (60 * Second)}")))],
         ["a new field each"] = (size, _) => [List(Range(size).Select(n => Item(n - size, more: $",\"f{n}\":1")))],
         ["many fields"] = (size, _) => [.. Range(4).Select(n => List([Item(n - 4, more: Fields(size, $"f{n % 2}_"))]))],
         ["small after large"] = (size, _) => [List([Item(-size, more: Fields(size, "f")), .. Range(size).Select(n => Item(n - size))])],

@@ -42,6 +42,30 @@ public sealed class RecordLimitTests
         ((string)node.Calls.ShouldHaveSingleItem().Input["_data_quality"]!["failed_topics"]!["T"]!).ShouldContain("different fields, but only");
     }
 
+    [Fact]
+    public void An_object_with_too_many_fields_is_also_refused_without_a_batch()
+    {
+        var node = new CoreNode("""{"topics": {"T": {} }, "modules": {"m": {"topics": ["T"], "batch": "none"} } }""");
+        node.Produce("T", Item(string.Join(',', Enumerable.Range(0, 2 * RecordLimits.FieldsMax).Select(number => $"\"f{number}\":1"))));
+        node.DeadLetterReasons.ShouldBe(["too-many-fields"]);
+    }
+
+    [Fact]
+    public void Superseded_items_of_a_long_record_do_not_evict_the_keys_of_a_merged_window()
+    {
+        var guns = Enumerable.Range(0, 900).Concat(Enumerable.Repeat(0, 300)).Select(gun => Item($"\"guns\":[{gun}],\"kws\":[1]"));
+        var node = Run(""" "mode": "merge", "shape": {"kind": "aligned", "keys": "guns", "times": "times", "series": ["kws"]} """, guns);
+        node.Calls.ShouldHaveSingleItem().Input["guns"]!.AsArray().Count.ShouldBe(900);
+    }
+
+    [Fact]
+    public void A_late_update_that_a_much_larger_one_supersedes_calls_no_module()
+    {
+        var node = Run(""" "mode": "merge", "time": "time" """, [Item($"\"time\":{CoreNode.StartMs},\"kw\":5,\"text\":\"{new string('x', 2_000)}\"")]);
+        node.Produce("T", $"[{Item($"\"time\":{CoreNode.StartMs - 5_000},\"kw\":1")}]");
+        node.Calls.Count.ShouldBe(1);
+    }
+
     private static string Item(string fields) => $$"""{"stationId":"S1",{{fields}}}""";
 
     private static CoreNode Run(string topic, IEnumerable<string> items)

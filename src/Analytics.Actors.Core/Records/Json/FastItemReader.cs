@@ -114,7 +114,7 @@ internal sealed class FastItemReader
             if (slot != FieldNameCache.NoSlot && (slot < 0 || !Capture(slot, json, start, walk.At))) return false;
         }
 
-        return walk.Duplicate is null && JsonScanner.SkipSpace(json, walk.At) == json.Length;
+        return walk.Duplicate is null && walk.UncachedCount <= RecordLimits.FieldsMax && JsonScanner.SkipSpace(json, walk.At) == json.Length;
     }
 
     private void Begin()

@@ -19,9 +19,6 @@ internal sealed class AppendWindow : EntryWindow
     private const int MergedEntriesMax = 1_024;
     private const int SmallResultBytes = 128;
 
-    // In mode merge, finding the superseded entries parses all of them. After a record's first items, it is done once for this many.
-    private const int PrunedTogether = 256;
-
     // Most windows hold one entry and need no array. Larger windows use an array that grows as they fill.
     private Entry single;
     private Entry[]? several;
@@ -38,7 +35,8 @@ internal sealed class AppendWindow : EntryWindow
 
     private bool Merges => Topic.Mode == UpdateMode.Merge;
 
-    private int Capacity => Merges ? MergedEntriesMax : Topic.Window;
+    // In mode merge, only the entries that remain after pruning count against the limit.
+    private int Capacity => Merges ? int.MaxValue : Topic.Window;
 
     private Span<Entry> Slots => several is null ? new Span<Entry>(ref single) : several.AsSpan(first);
 
@@ -86,7 +84,7 @@ internal sealed class AppendWindow : EntryWindow
         var changed = false;
         var added = TrackAdded(items.Length);
         var lateCount = 0;
-        List<(byte[] Array, long TimeMs, int Index)>? unpruned = null;
+        List<Entry>? unpruned = null;
         List<(long, int, ReadOnlyMemory<byte>)>? late = null;
         for (var i = 0; i < items.Length; i++)
         {
@@ -106,17 +104,19 @@ internal sealed class AppendWindow : EntryWindow
                 continue;
             }
             if (replacedMs is not null) (taken ??= []).Add((timeMs, item));
-            else if (Topic.IsSpanContent) AddInOrder(timeMs, Context.Project(item.Span));
-            else if (time is null && !Merges) Append(timeMs, item.Span);
-            else if (AddInOrder(timeMs, item.Span) is not { } array)
-            {
-                ReportOutdated(timeMs, i, items[i], ref rejected);
-                continue;
-            }
+            else if (Topic.IsSpanContent) TryAddInOrder(timeMs, Context.Project(item.Span));
             else if (Merges)
             {
-                (unpruned ??= []).Add((array, timeMs, i));
-                if (i < InsertedSinglyMax || unpruned.Count == PrunedTogether) changed |= PruneSuperseded(unpruned, added);
+                Append(timeMs, item.Span);
+                (unpruned ??= []).Add(Entries[^1]);
+                // Pruning parses all entries, so the further items of a long record are pruned together.
+                if (i < InsertedSinglyMax) changed |= PruneSuperseded(unpruned);
+                continue;
+            }
+            else if (time is null) Append(timeMs, item.Span);
+            else if (!TryAddInOrder(timeMs, item.Span))
+            {
+                ReportOutdated(timeMs, i, items[i], ref rejected);
                 continue;
             }
             added?.Add((timeMs, i));
@@ -124,7 +124,7 @@ internal sealed class AppendWindow : EntryWindow
         }
 
         if (late is not null) changed |= MergeLate(late, Capacity, items, added, ref rejected);
-        if (unpruned is not null) changed |= PruneSuperseded(unpruned, added);
+        if (unpruned is not null) changed |= PruneSuperseded(unpruned);
         if (added is [_, ..]) RejectEvicted(added, Entries.ToArray().Min(entry => entry.TimeMs), items, ref rejected);
         if (taken is not null) changed = Replace(taken, replacedMs!.Value);
 
@@ -235,34 +235,43 @@ internal sealed class AppendWindow : EntryWindow
     }
 
     // Drops the entries that newer entries supersede, and empties the list of new entries. Returns true if one of these stays.
-    private bool PruneSuperseded(List<(byte[] Array, long TimeMs, int Index)> unpruned, List<(long TimeMs, int Index)>? added)
+    private bool PruneSuperseded(List<Entry> unpruned)
     {
         if (unpruned.Count == 0) return false;
+        Entries.ToArray().OrderBy(entry => entry.TimeMs).ToArray().CopyTo(Slots);
         var newest = Entries[^1].Array;
         var superseded = AlignedShape.FindSuperseded(Plan, Entries);
-        var kept = unpruned.FindAll(entry => !superseded.Contains(entry.Array));
-        added?.AddRange(kept.Select(entry => (entry.TimeMs, entry.Index)));
-        if (kept.Count == 0 && unpruned[^1].Array == newest) Context.Times.Warn().EmptyRows++;
-        else if (kept.Count == 0) Context.Times.WarnOutdated(unpruned[^1].TimeMs, unpruned.Count);
         if (superseded.Count > 0) Keep((entry, _) => !superseded.Contains(entry.Array), 0);
+        if (several?.Length > 2 * MergedEntriesMax || count > MergedEntriesMax) KeepNewest(MergedEntriesMax);
+        var added = unpruned.Select(entry => entry.Array).ToHashSet();
+        var isAnyKept = Array.Exists(Entries.ToArray(), entry => added.Contains(entry.Array));
+        if (!isAnyKept && unpruned[^1].Array == newest) Context.Times.Warn().EmptyRows++;
+        else if (!isAnyKept) Context.Times.WarnOutdated(unpruned[^1].TimeMs, unpruned.Count);
         unpruned.Clear();
-        return kept.Count > 0;
+        return isAnyKept;
     }
 
-    /// <summary>Inserts the item in time order and returns its array. Returns null if the window is full of newer entries.</summary>
-    private byte[]? AddInOrder(long timeMs, ReadOnlySpan<byte> item)
+    private void KeepNewest(int countMax)
+    {
+        var kept = Entries[Math.Max(0, count - countMax)..];
+        (several, first, count) = (new Entry[countMax + 1], 0, kept.Length);
+        kept.CopyTo(several);
+    }
+
+    /// <summary>Inserts the item in time order. Returns false if the window is full of newer entries.</summary>
+    private bool TryAddInOrder(long timeMs, ReadOnlySpan<byte> item)
     {
         var place = count;
         for (var entries = Entries; place > 0 && entries[place - 1].TimeMs > timeMs; place--) { }
         var isFull = count == Capacity;
-        if (isFull && place == 0) return null;
+        if (isFull && place == 0) return false;
 
         Append(timeMs, item);
         if (isFull) place--;
         var added = Slots[count - 1];
         Slots[place..(count - 1)].CopyTo(Slots[(place + 1)..]);
         Slots[place] = added;
-        return added.Array;
+        return true;
     }
 
     private protected override void Append(long timeMs, ReadOnlySpan<byte> item)

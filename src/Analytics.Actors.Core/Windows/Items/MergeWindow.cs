@@ -328,7 +328,10 @@ internal sealed class MergeWindow : TopicWindow
             }
         }
         deviceCount += (held.IsEmpty ? 0 : -1) + (group.IsEmpty ? 0 : 1);
-        return changed;
+        // Only the end of the record shows whether a much larger update supersedes the new ones.
+        var isSuperseded = changed && !held.IsEmpty && group.EndsAs(held);
+        if (isSuperseded) Context.Times.WarnOutdated(edits[^1].Update.FromMs);
+        return changed && !isSuperseded;
     }
 
     private void Replace(int start, int end, ReadOnlySpan<ItemUpdate> updates)

@@ -89,7 +89,10 @@ internal sealed class UpdateGroup(WindowContext context)
         var place = updates.Count;
         while (!isLast && place > 0 && update.IsOlderThan(updates[place - 1])) place--;
         updates.Insert(place, update);
-        Prune(Math.Max(SimilarBytesMin, (long)SimilarFactor * update.Entry.Length));
+        // Many tariffs can wait, so the others are left to the end of the record.
+        var neighbours = Math.Max(0, place - UpdatesMax)..Math.Min(updates.Count, place + UpdatesMax + 1);
+        hasSkipped |= updates.Count > UpdatesMax + 1;
+        Prune(neighbours, Math.Max(SimilarBytesMin, (long)SimilarFactor * update.Entry.Length));
         var isKept = Contains(update);
         if (updates.Count > UpdatesMax && updates[1].HasStartedAt(asOfMs)) RetireOldest();
         return isKept;
@@ -99,8 +102,18 @@ internal sealed class UpdateGroup(WindowContext context)
     public ReadOnlySpan<ItemUpdate> End()
     {
         if (surplus.Count > 0) MergeSurplus();
-        if (hasSkipped) Prune(long.MaxValue);
+        if (hasSkipped) Prune(..updates.Count, long.MaxValue);
+        hasSkipped = false;
         return CollectionsMarshal.AsSpan(updates);
+    }
+
+    /// <summary>True if the record has left exactly these updates.</summary>
+    public bool EndsAs(ReadOnlySpan<ItemUpdate> held)
+    {
+        var result = End();
+        var same = 0;
+        while (same < Math.Min(held.Length, result.Length) && ReferenceEquals(held[same].Entry.Array, result[same].Entry.Array)) same++;
+        return same == held.Length && same == result.Length;
     }
 
     /// <summary>
@@ -149,10 +162,10 @@ internal sealed class UpdateGroup(WindowContext context)
     }
 
     // Drops the updates that contribute nothing whenever they apply.
-    private void Prune(long bytesMax)
+    private void Prune(Range range, long bytesMax)
     {
         merger.Clear();
-        for (var index = updates.Count - 1; index >= 0; index--)
+        for (var index = range.End.Value - 1; index >= range.Start.Value; index--)
         {
             var older = updates[index];
             var isSkipped = MergesFields && older.Entry.Length > bytesMax;
@@ -169,7 +182,7 @@ internal sealed class UpdateGroup(WindowContext context)
         var hasValidity = context.Plan.FromSlot >= 0 || context.Plan.UntilSlot >= 0;
         if (MergesFields && !hasValidity) return !merger.AddOlder(older.Entry.Item) && index < updates.Count - 1;
         var end = index + 1;
-        while (end < updates.Count && updates[end].HasStartedAt(Math.Max(asOfMs, older.FromMs))) end++;
+        while (end < Math.Min(updates.Count, index + UpdatesMax + 1) && updates[end].HasStartedAt(Math.Max(asOfMs, older.FromMs))) end++;
         var isOutlasted = false;
         merger.Clear();
         for (var newer = end - 1; newer > index; newer--)
