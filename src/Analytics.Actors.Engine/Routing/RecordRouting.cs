@@ -63,7 +63,7 @@ internal sealed class RecordRouting
         foreach (var topic in settings.Pipeline.Topics.Values.Where(topic => !topic.IsDerived))
             routes[topic.Name] = new Routes(topic, new TopicBatches([topic], settings), FastReaderOf(topic));
         foreach (var (name, source) in settings.Pipeline.Sources)
-            splitters[name] = new SourceSplitter(source, settings.RecordBytesMax, settings.TransformMemory, keepsRows: !settings.Pipeline.PrecedesUpgrade);
+            splitters[name] = new SourceSplitter(source, settings.RecordBytesMax, settings.TransformMemory, settings.Pipeline.PrecedesUpgrade);
     }
 
     public int ShardCount => settings.ShardCount;

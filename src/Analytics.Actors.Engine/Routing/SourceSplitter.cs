@@ -16,10 +16,13 @@ namespace Analytics.Actors.Engine.Routing;
 /// Splits the records of one Kafka topic for all of its derived readers. The items of all readers are grouped by the station or device that
 /// they go to, so one record gives one event per station. A failure affects only its own reader. Not thread-safe.
 /// </summary>
-/// <param name="keepsRows">See <see cref="TableSplitter"/>.</param>
-internal sealed class SourceSplitter(SourceConfiguration source, int recordBytesMax, ITransformMemory? sharedMemory = null, bool keepsRows = true)
+/// <param name="precedesUpgrade">True while nodes of the previous release run.</param>
+internal sealed class SourceSplitter(SourceConfiguration source, int recordBytesMax, ITransformMemory? sharedMemory = null, bool precedesUpgrade = false)
     : IRowSplitter
 {
+    // The previous release rejects a whole result with more invalid items, and all nodes must split a record in the same way.
+    private const int RejectedInUpgradeMax = 10_000;
+
     private static readonly Rejection NotAFrame = new("not-json", "The frame begins with a control character.");
     private static readonly FieldLocator StationOfEntry = new([LookupReader.StationField]);
 
@@ -142,7 +145,7 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
             : reader.Transform is null
             ? Unwrapping.Unwrap(reader.Unwrap, record.Value, recordBytesMax, connect) : transforms.Unwrap(reader, record.Value, connect);
         current.Envelope = content.Envelope;
-        tables ??= [.. source.Readers.Select(known => known.IsTable ? new TableSplitter(known, source.Topic.Keyed, keepsRows, this) : null)];
+        tables ??= [.. source.Readers.Select(known => known.IsTable ? new TableSplitter(known, source.Topic.Keyed, !precedesUpgrade, this) : null)];
         if (content.Reason is { } wrapped) RejectRecord(reader, wrapped);
         else if (content.Rows is []) Skip(reader);
         else if (tables[index] is { } table) table.Split(content, record.Key ?? default);
@@ -202,6 +205,15 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
             var detail = first.Reason.Detail.EndsWith(advice, StringComparison.Ordinal) ? first.Reason.Detail + result : first.Reason.Detail + result + advice;
             var wrapped = reader.Transform is null ? Unwrapping.Explain(source.Readers[current.Reader], record.Value, recordBytesMax) : null;
             RejectRecord(reader, wrapped ?? first.Reason with { Detail = detail });
+            return;
+        }
+
+        if (precedesUpgrade && reader.Transform is not null && own.Rejected is [var example, ..] and { Count: > RejectedInUpgradeMax })
+        {
+            RejectRecord(reader, example.Reason with
+            {
+                Detail = $"{example.Reason.Detail} The transform of {NameOf(reader)} returned more than {RejectedInUpgradeMax} invalid items.",
+            });
             return;
         }
 

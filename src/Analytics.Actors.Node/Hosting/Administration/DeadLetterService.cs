@@ -213,7 +213,33 @@ internal sealed class DeadLetterService : IDisposable
                 else refused.Add(($"{deadLetter.Id}", why));
             }
 
-            if (deadLetters.Count == 0) return true;
+            // A list becomes thousands of records, so each one waits for capacity in the outbox.
+            for (var first = 0; first < deadLetters.Count;)
+            {
+                var list = deadLetters.FindIndex(first, deadLetter => deadLetter.Form == RejectedForm.Items);
+                var end = list < 0 ? deadLetters.Count : list + 1;
+                if (first > 0) await EpochAsync(shard).ConfigureAwait(false);
+                if (!await SendAsync(shard, epoch, deadLetters[first..end], cancellation).ConfigureAwait(false))
+                {
+                    RefuseUnconfirmed(deadLetters[first..]);
+                    return false;
+                }
+
+                first = end;
+            }
+
+            return true;
+        }
+
+        private void RefuseUnconfirmed(List<DeadLetter> deadLetters)
+        {
+            foreach (var deadLetter in deadLetters)
+                refused.Add(($"{deadLetter.Id}",
+                    $"The shard did not confirm the request within {CommitLimit.TotalSeconds:0} s. Retry if the dead letter is still open."));
+        }
+
+        private async Task<bool> SendAsync(ShardId shard, Epoch epoch, List<DeadLetter> deadLetters, CancellationToken cancellation)
+        {
             // The operator may just have raised the size limit that these outputs exceeded.
             if (!hasLimits && request.State == DeadLetterState.Replayed && deadLetters.Exists(deadLetter => deadLetter.Form == RejectedForm.Internal))
             {
@@ -226,14 +252,7 @@ internal sealed class DeadLetterService : IDisposable
             var begun = service.time.GetTimestamp();
             while (await service.store.FindDeadLetterAsync(deadLetters[^1].Id!.Value, cancellation).ConfigureAwait(false) is { State: DeadLetterState.Open })
             {
-                if (service.time.GetElapsedTime(begun) > CommitLimit)
-                {
-                    foreach (var deadLetter in deadLetters)
-                        refused.Add(($"{deadLetter.Id}",
-                            $"The shard did not confirm the request within {CommitLimit.TotalSeconds:0} s. Retry if the dead letter is still open."));
-                    return false;
-                }
-
+                if (service.time.GetElapsedTime(begun) > CommitLimit) return false;
                 await Task.Delay(PollInterval, service.time, cancellation).ConfigureAwait(false);
             }
 

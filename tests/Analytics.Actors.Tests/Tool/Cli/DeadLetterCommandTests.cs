@@ -109,12 +109,14 @@ public sealed class DeadLetterCommandTests : IDisposable
         await using var platform = new Platform(broker, strict);
         const int DeadLetterCount = 500;
         await platform.SendAsync("METERS", $"[{string.Join(',', Enumerable.Repeat("""{"stationId":"S1","value":"a"}""", DeadLetterCount))}]");
-        Task WaitAllAsync() => node.WaitUntilAsync("all letters", async () => (await node.ReadAsync("/api/v1/dead-letters?limit=1000")).AsArray().Count == DeadLetterCount);
-        await WaitAllAsync();
+        Task WaitForAsync(int count) =>
+            node.WaitUntilAsync("all letters", async () => (await node.ReadAsync("/api/v1/dead-letters?limit=1000")).AsArray().Count == count);
+        // One dead letter lists the items after the first 100. Each replayed item is a record of its own.
+        await WaitForAsync(101);
         var (code, output, error) = await Run(node, "replay", "--all", "--limit", "5000", "--by", "anna");
         code.ShouldBe(CommandRoot.Done, error);
-        output.ShouldStartWith($"{DeadLetterCount} replayed: ");
-        await WaitAllAsync();
+        output.ShouldStartWith("101 replayed: ");
+        await WaitForAsync(DeadLetterCount);
         (code, output, error) = await Run(node, "replay", "--all", "--limit", $"{DeadLetterCount}", "--by", "anna");
         code.ShouldBe(CommandRoot.Done, error);
         output.ShouldStartWith($"{DeadLetterCount} replayed: ");
