@@ -13,7 +13,7 @@ namespace Analytics.Actors.Storage;
 
 /// <summary>
 /// The database-independent part of the checkpoint store, which maps each operation to SQL statements. Subclasses manage connections,
-/// schedule writers and classify failures. Cancellation is honoured only before an operation starts, so it never causes an unknown outcome.
+/// schedule writers and classify failures. Cancellation never interrupts a commit, so it never causes an unknown outcome.
 /// </summary>
 internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStore, IStoreAdministration, ISchemaVerdictStore, IReshardStore
 {
@@ -183,7 +183,7 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
 
     public abstract ValueTask BackUpAsync(Stream to, CancellationToken cancellation);
 
-    public abstract ValueTask RestoreAsync(Stream from, CancellationToken cancellation);
+    public abstract ValueTask<string?> RestoreAsync(Stream from, CancellationToken cancellation);
 
     /// <summary>Frees the memory that only speeds up later operations. A busy or failing store keeps it.</summary>
     public virtual void ReleaseCaches()

@@ -20,7 +20,8 @@ internal interface IStoreAdministration : IAsyncDisposable
 
     /// <summary>Atomically replaces the whole store with a backup. The store must be renewed before a node opens it.</summary>
     /// <exception cref="StoreRefusedException">Nodes are connected, or the stream is not a backup for this kind of database.</exception>
-    ValueTask RestoreAsync(Stream from, CancellationToken cancellation);
+    /// <returns>A warning for the operator, or null.</returns>
+    ValueTask<string?> RestoreAsync(Stream from, CancellationToken cancellation);
 
     /// <summary>
     /// Renews the store after a restore, in one transaction. The store gets a new id, so that consumers do not mistake its new outputs for duplicates of

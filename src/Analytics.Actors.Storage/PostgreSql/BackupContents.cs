@@ -23,8 +23,8 @@ internal static class BackupContents
         {
             var entries = EntriesIn(schema, lines);
             if (!StoreTables.All(table => OwnerOf(table, entries) is not null)) continue;
-            var owner = OwnerOf(StoreTables[0], entries);
-            var needed = entries.Where(entry => TableKinds.Contains(entry.Kind) || entry.NameAndOwner.EndsWith($" {owner}", StringComparison.Ordinal));
+            List<string> owners = [OwnerOf(StoreTables[0], entries)!, .. server.Roles];
+            var needed = entries.Where(entry => entry.BelongsToTable || owners.Exists(entry.IsOwnedBy));
             var creation = EntriesIn("-", lines).Where(entry => entry.Kind == "SCHEMA" && entry.Names(schema) && !server.Schemas.Contains(schema));
             return [.. creation.Concat(needed).Select(entry => entry.Line)];
         }
@@ -43,6 +43,10 @@ internal static class BackupContents
 
     private sealed record ListEntry(string Line, string Kind, string NameAndOwner)
     {
+        public bool BelongsToTable => TableKinds.Contains(Kind) || (Kind == "ACL" && (Names("TABLE") || Names("SEQUENCE")));
+
+        public bool IsOwnedBy(string role) => NameAndOwner.EndsWith($" {role}", StringComparison.Ordinal);
+
         public bool Names(string name) => NameAndOwner.StartsWith($"{name} ", StringComparison.Ordinal);
     }
 }

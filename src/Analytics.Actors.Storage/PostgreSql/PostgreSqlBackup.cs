@@ -10,6 +10,9 @@ namespace Analytics.Actors.Storage.PostgreSql;
 /// <param name="Parameters">The names of the server's configuration parameters.</param>
 internal sealed record BackupServer(int Version, IReadOnlyList<string> Schemas, IReadOnlyList<string> StoreSchemas, IReadOnlySet<string> Parameters)
 {
+    /// <summary>The roles whose objects the connected role may drop.</summary>
+    public IReadOnlyList<string> Roles { get; init; } = [];
+
     /// <summary>The schema of the existing store, or else all schemas of the search path, because a restore may create one of them.</summary>
     public const string StoreSchemasSql = """
         SELECT nspname::text FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace WHERE pg_class.oid = to_regclass('store')

@@ -53,14 +53,24 @@ internal sealed class PostgreSqlCheckpointStore : CheckpointStore
         await backup.WriteAsync(to, cancellation).ConfigureAwait(false);
     }
 
-    public override async ValueTask RestoreAsync(Stream from, CancellationToken cancellation)
+    public override async ValueTask<string?> RestoreAsync(Stream from, CancellationToken cancellation)
     {
-        var backup = await Use(others, async (connection, session) =>
+        var (backup, publications) = await Use(others, async (connection, session) =>
         {
             await session.RequireUnusedAsync(mayForce: false).ConfigureAwait(false);
-            return await PrepareBackupAsync(connection, session).ConfigureAwait(false);
+            var names = await session.ReadAsync(
+                """
+                SELECT DISTINCT pubname::text
+                FROM pg_publication JOIN pg_publication_rel ON prpubid = pg_publication.oid JOIN pg_class ON pg_class.oid = prrelid
+                WHERE relnamespace = (SELECT relnamespace FROM pg_class WHERE oid = to_regclass('store')) ORDER BY 1
+                """,
+                row => row.Text(0)).ConfigureAwait(false);
+            return (await PrepareBackupAsync(connection, session).ConfigureAwait(false), names);
         }, cancellation).ConfigureAwait(false);
         await backup.RestoreAsync(from, cancellation).ConfigureAwait(false);
+        return publications.Count == 0 ? null
+            : $"The restored tables are no longer in these publications: {string.Join(", ", publications)}. "
+                + "Add the tables again, and give the subscribers a new snapshot.";
     }
 
     private async Task<PostgreSqlBackup> PrepareBackupAsync(NpgsqlConnection connection, PostgreSqlSession session)
@@ -70,7 +80,8 @@ internal sealed class PostgreSqlCheckpointStore : CheckpointStore
         var parameters = await session.ReadAsync("SELECT name FROM pg_settings", row => row.Text(0)).ConfigureAwait(false);
         var schemas = await session.ReadAsync("SELECT nspname::text FROM pg_namespace", row => row.Text(0)).ConfigureAwait(false);
         var server = new BackupServer(connection.PostgreSqlVersion.Major, schemas, storeSchemas, parameters.ToHashSet(StringComparer.OrdinalIgnoreCase));
-        return new PostgreSqlBackup(address, server, options.Programs ?? PostgreSqlPrograms.Installed());
+        var roles = await session.ReadAsync("SELECT rolname::text FROM pg_roles WHERE pg_has_role(oid, 'USAGE')", row => row.Text(0)).ConfigureAwait(false);
+        return new PostgreSqlBackup(address, server with { Roles = roles }, options.Programs ?? PostgreSqlPrograms.Installed());
     }
 
     private async Task<string> ReadSchemaAsync(PostgreSqlSession session) =>

@@ -51,7 +51,13 @@ internal sealed class SqliteCheckpointStore : CheckpointStore
         }).ConfigureAwait(false);
     }
 
-    public override async ValueTask RestoreAsync(Stream from, CancellationToken cancellation) => await WithTempFile(async copy =>
+    public override async ValueTask<string?> RestoreAsync(Stream from, CancellationToken cancellation)
+    {
+        await WithTempFile(copy => RestoreThroughAsync(copy, from, cancellation)).ConfigureAwait(false);
+        return null;
+    }
+
+    private async Task RestoreThroughAsync(string copy, Stream from, CancellationToken cancellation)
     {
         PrivateFile.PrepareDatabase(copy);
         var file = File.Create(copy);
@@ -62,7 +68,7 @@ internal sealed class SqliteCheckpointStore : CheckpointStore
         }
 
         await AdministerAsync(() => SqliteBackups.RestoreAsync(copy, path, options), exclusive: true, mayForce: false).ConfigureAwait(false);
-    }).ConfigureAwait(false);
+    }
 
     /// <summary>Runs the work with a temporary file in the database's folder, the only place known to have the same free space and permissions.</summary>
     private async Task WithTempFile(Func<string, Task> work)

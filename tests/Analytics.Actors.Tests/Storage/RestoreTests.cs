@@ -99,7 +99,7 @@ public class RestoreTests(PostgreSqlServer server) : IClassFixture<PostgreSqlSer
             if (number != lostAt) continue;
             node.Close();
             backup.Position = 0;
-            Administer(connect, store => store.RestoreAsync(backup, default));
+            Administer(connect, async store => await store.RestoreAsync(backup, default));
             if (renewed) Administer(connect, async store => await store.RenewAsync(force: false, default));
             node.Start();
         }

@@ -65,7 +65,10 @@ internal static class StoreCommands
             throw new BadArgumentsException("Provide the backup on standard input: analytics store restore < FILE");
         await using (var store = ConnectWithJournal(Read(config, settings), Console.Error))
         await using (var input = Console.OpenStandardInput())
-            await store.RestoreAsync(input, stop).ConfigureAwait(false);
+        {
+            if (await store.RestoreAsync(input, stop).ConfigureAwait(false) is { } warning) await Console.Error.WriteLineAsync(warning).ConfigureAwait(false);
+        }
+
         return renews
             ? await RenewAsync(config, settings, force: false, json: false, output, stop).ConfigureAwait(false) : CommandRoot.Done;
     }
@@ -130,7 +133,7 @@ internal static class StoreCommands
     {
         if (options.History is { Url: not null } separate && separate != options.Store)
             error.WriteLine(
-                "The history journal is in a separate database (history.url) and is not included. Use pg_dump and pg_restore for that database.");
+                "The history journal is in a separate database (history.url) and is not included. Use pg_dump and pg_restore for its tables.");
         if (options.Store.Path is not { } path || options.History is { Url: not null }) return options.Store.Connect();
         var journal = Path.GetFullPath(options.History?.Path ?? JournalDatabase.FileBeside(path));
         return new SqliteCheckpointStore(path, new SqliteStoreOptions { JournalPath = journal });

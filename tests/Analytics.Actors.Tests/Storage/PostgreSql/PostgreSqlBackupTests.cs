@@ -122,6 +122,23 @@ public sealed class PostgreSqlBackupTests(PostgreSqlServer server) : IDisposable
     }
 
     [Fact]
+    public async Task A_superuser_restores_the_view_of_another_role_and_learns_which_publications_have_lost_their_tables()
+    {
+        var role = $"role_{Guid.NewGuid():n}";
+        server.Execute($"CREATE ROLE {role} LOGIN");
+        var database = await BackedUpDatabase.CreateAsync(NewDatabase(role), PostgreSqlServer.Binaries);
+        await database.ExecuteAsync($"CREATE VIEW owners AS SELECT owner FROM shard; ALTER VIEW owners OWNER TO {role}; CREATE PUBLICATION copy FOR TABLE shard");
+        await using var store = database.Connect(PostgreSqlServer.Binaries);
+        using var backup = new MemoryStream();
+        await store.BackUpAsync(backup, default);
+        backup.Position = 0;
+
+        (await store.RestoreAsync(backup, default)).ShouldNotBeNull().ShouldContain("these publications: copy.");
+
+        (await database.ExecuteAsync("SELECT count(*) FROM pg_views WHERE viewname = 'owners'")).ShouldBe(1L);
+    }
+
+    [Fact]
     public async Task A_backup_in_a_newer_format_names_the_remedy()
     {
         var database = await BackedUpDatabase.CreateAsync(server.NewSchema(), PostgreSqlServer.Binaries);
@@ -236,6 +253,6 @@ internal sealed class BackedUpDatabase(string address, string note)
         (await ExecuteAsync($"SELECT count(*) FROM note WHERE text = '{note}'")).ShouldBe(notes);
     }
 
-    private PostgreSqlCheckpointStore Connect(params string[] clients) =>
+    public PostgreSqlCheckpointStore Connect(params string[] clients) =>
         new(PostgreSqlAddress.Parse(address), PostgreSqlServer.Patient with { Programs = new PostgreSqlPrograms(clients) });
 }
