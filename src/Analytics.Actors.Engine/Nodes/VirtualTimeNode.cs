@@ -86,8 +86,8 @@ internal abstract class VirtualTimeNode
     public long NowMs { get; private set; }
 
     /// <summary>
-    /// True to collect calls until nothing else can be done, also across records of different stations at the same time. The calls keep their order and
-    /// their inputs. <see cref="AdvanceTo"/> runs the last ones.
+    /// True to collect calls until nothing else can be done, also across records of different stations at the same time. The calls of a station keep their
+    /// order and their inputs. <see cref="AdvanceTo"/> runs the last ones.
     /// </summary>
     public bool RunsWaves { get; init => field = value && HasIndependentStations(settings.Pipeline); }
 

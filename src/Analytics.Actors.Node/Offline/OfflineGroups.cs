@@ -11,6 +11,8 @@ namespace Analytics.Actors.Node.Offline;
 /// <param name="ready">Returns the calls that the runner is passing to the observer.</param>
 internal sealed class OfflineGroups(Func<IEnumerable<ModuleCall>> ready) : IDisposable
 {
+    private static readonly TimeSpan HangCheck = TimeSpan.FromSeconds(1);
+
     private readonly Dictionary<ModuleCall, StartedCall> started = new(ReferenceEqualityComparer.Instance);
     private readonly Dictionary<string, CallThreads> threads = [];
 
@@ -22,14 +24,20 @@ internal sealed class OfflineGroups(Func<IEnumerable<ModuleCall>> ready) : IDisp
     /// <exception cref="OperationCanceledException"><paramref name="cancellation"/> ended the wait.</exception>
     public CallOutcome Run(IReadOnlyDictionary<string, IModule> modules, ModuleCall call, CancellationToken cancellation, Predicate<ModuleCall>? willRun = null)
     {
-        if (!started.ContainsKey(call) && call.Module.HandlerOf is null && modules.TryGetValue(call.Module.Name, out var module))
+        if (!started.ContainsKey(call) && call.Module.HandlerOf is null && modules.TryGetValue(call.Module.Name, out var module) && IsConcurrent(module, call))
         {
             var later = ready().SkipWhile(other => !ReferenceEquals(other, call)).Skip(1);
             List<ModuleCall> group = [call, .. later.Where(other => other.Module.Name == call.Module.Name && willRun?.Invoke(other) != false)];
             if (group.Count > 1) Start(module, group);
         }
         if (!started.TryGetValue(call, out var running)) return OfflineModules.Run(modules, call, cancellation);
-        running.Task.Wait(cancellation);
+        while (!running.Task.Wait(HangCheck, cancellation))
+        {
+            // Threads cannot be stopped, and the pool starts no further call.
+            if (threads.GetValueOrDefault(call.Module.Name)?.HangingIn(call.Module.Name) >= CallThreads.MaxBlocked)
+                throw new TimeoutException($"Module {call.Module.Name} blocks: {CallThreads.MaxBlocked} of its calls have timed out and still run.");
+        }
+
         started.Remove(call);
         // Measured time must not reach the output of an offline run.
         return running.Task.Result with { DurationUs = 0 };
@@ -41,6 +49,9 @@ internal sealed class OfflineGroups(Func<IEnumerable<ModuleCall>> ready) : IDisp
         foreach (var executor in started.Values.Select(call => call.Executor).Distinct()) executor.Drop(started.ContainsKey);
         foreach (var pool in threads.Values) pool.Dispose();
     }
+
+    // A pool of one thread would start another call beside a slow one.
+    private bool IsConcurrent(IModule module, ModuleCall call) => module is IExecutorModule || call.Module.MaxStations > 0 || ThreadCountOf(call.Module) > 1;
 
     private void Start(IModule module, List<ModuleCall> calls)
     {

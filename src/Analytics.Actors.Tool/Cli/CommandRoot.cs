@@ -33,7 +33,8 @@ internal static class CommandRoot
     public static async Task<int> RunAsync(string[] args, WorkshopCommands? workshop = null)
     {
         if (workshop is null && WorkshopTool.Forward(args) is { } exitCode) return exitCode;
-        if (args is ["trace" or "evaluate" or "export" or "recompute", ..] or ["modules", "try", ..]) args = StandardOutput.Reserve(args);
+        var printsResultsOfModules = args is ["trace" or "evaluate" or "export" or "recompute", ..] or ["modules", "try", ..];
+        if (printsResultsOfModules && !OperatingSystem.IsWindows()) args = StandardOutput.Reserve(args);
         ModuleConsole.Install();
         using var signals = new StopSignals(ignoresInterrupts: args.Contains(SelfLauncher.UntilInputEnds));
         return await RunAsync(args, CliContext.Default, Console.Out, Console.Error, signals.Stop, workshop).ConfigureAwait(false);
