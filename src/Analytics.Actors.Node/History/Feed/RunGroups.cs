@@ -5,7 +5,7 @@ namespace Analytics.Actors.Node.History.Feed;
 
 /// <summary>
 /// Decides which runs the feed stores together. A statement costs as much CPU time as many results, so results that arrive one by one wait to
-/// share their statements. While the feed lags, a large group gives each station several results per request and per write.
+/// share their statements.
 /// </summary>
 internal static class RunGroups
 {

@@ -220,7 +220,7 @@ internal sealed class JournalDatabase : IDisposable
         try
         {
             Interlocked.Increment(ref statements);
-            // The SQLite driver completes synchronously, and must not block the caller's actor.
+            // The SQLite driver completes synchronously, and must not block the feed's stream.
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             if (createsFolder && Path is not null)
             {

@@ -2,10 +2,7 @@ using static Analytics.Actors.Node.History.Journal.JournalDatabase;
 
 namespace Analytics.Actors.Node.History.Journal;
 
-/// <summary>
-/// Deletes the expired events of all stations. It uses SQL and activates no actor, because <c>DeleteMessages</c> can delete only the oldest
-/// events of a station regardless of their module and time, and leaves one row per station forever.
-/// </summary>
+/// <summary>Deletes the expired events of all stations.</summary>
 internal sealed class JournalSweep(JournalDatabase database)
 {
     /// <summary>
