@@ -265,7 +265,7 @@ internal sealed class MergeWindow : TopicWindow
         return FragmentJson.With(now, tariff.Next, later.ToJsonObject());
     }
 
-    /// <summary>Applies the edits in one pass over the devices. Returns true if the window has changed.</summary>
+    /// <summary>Applies the edits, and visits each device once. Returns true if the window has changed.</summary>
     /// <param name="items">The items of the station event. Empty for a restore, which knows no limits.</param>
     private bool Put(ReadOnlySpan<Edit> edits, ReadOnlySpan<ReadOnlyMemory<byte>> items, ref List<RejectedItem>? rejected)
     {
