@@ -28,6 +28,9 @@ internal abstract class StoreSession
     /// <summary>Returns a SQL condition that holds if the column <c>key</c> ends with the UTF-8 bytes in a parameter.</summary>
     public abstract string KeyEndsWith(string parameter);
 
+    /// <summary>Returns the condition that the column <c>bytes</c> contains the bytes of this parameter.</summary>
+    public abstract string BytesContain(string parameter);
+
     /// <summary>Queues a statement that returns rows. The returned list contains them after the statement has been sent.</summary>
     public abstract List<T> Query<T>(string sql, Func<ISqlRow, T> row, params ReadOnlySpan<SqlValue> values);
 

@@ -28,6 +28,10 @@ internal static class RejectedItems
         return buffer.ToArray();
     }
 
+    /// <summary>Returns the bytes that occur in a list exactly if it has an item of this station.</summary>
+    public static byte[] MarkOf(string station) =>
+        [.. "\"station\":\""u8, .. JsonEncodedText.Encode(station, JavaScriptEncoder.UnsafeRelaxedJsonEscaping).EncodedUtf8Bytes, (byte)'"'];
+
     /// <summary>Returns a dead letter for each item of a list. They have the id and the reason of the list.</summary>
     public static IEnumerable<DeadLetter> Of(DeadLetter list) => JsonElement.Parse(list.Bytes.Span).EnumerateArray().Select(entry =>
     {

@@ -84,13 +84,18 @@ internal sealed record DeadLetterFilter(
     /// <summary>True to exclude <see cref="DeadLetter.CallSkipped"/>.</summary>
     public bool OmitsSkipped { get; init; }
 
+    /// <summary>True if <see cref="Station"/> also selects the lists that have items of this and of other stations.</summary>
+    public bool SearchesLists { get; init; }
+
     public bool Matches(StoredDeadLetter stored)
     {
         var deadLetter = stored.DeadLetter;
         if (OmitsCalls && deadLetter.Call is not null) return false;
         if (OmitsSkipped && deadLetter.Reason.Code == DeadLetter.CallSkipped) return false;
         if (deadLetter.TimeMs < SinceMs || deadLetter.TimeMs >= UntilMs) return false;
-        return Allows(Topic, deadLetter.Source.Topic) && Allows(Reason, deadLetter.Reason.Code) && Allows(Station, deadLetter.Station)
+        var isListed = SearchesLists && Station is not null && deadLetter.Form == RejectedForm.Items
+            && deadLetter.Bytes.Span.IndexOf(RejectedItems.MarkOf(Station)) >= 0;
+        return Allows(Topic, deadLetter.Source.Topic) && Allows(Reason, deadLetter.Reason.Code) && (isListed || Allows(Station, deadLetter.Station))
             && Allows(Module, deadLetter.Call?.Module) && (State ?? stored.State) == stored.State;
 
         static bool Allows(string? wanted, string? actual) => wanted is null || wanted == actual;

@@ -42,7 +42,7 @@ internal static class DeadLetterQueries
     public static async ValueTask<IReadOnlyList<CallGroupRow>> GroupCallsAsync(StoreSession session, DeadLetterFilter filter, bool byError, int limit)
     {
         List<SqlValue> values = [limit];
-        var conditions = Conditions(filter, values);
+        var conditions = Conditions(session, filter, values);
         // The output topic identifies the module of a batch handler.
         return await session.ReadAsync(
             $"""
@@ -63,7 +63,7 @@ internal static class DeadLetterQueries
     public static async ValueTask<IReadOnlyList<StoredDeadLetter>> ListAsync(StoreSession session, DeadLetterFilter filter, DeadLetterId? after, int limit)
     {
         List<SqlValue> values = [limit];
-        var conditions = Conditions(filter, values);
+        var conditions = Conditions(session, filter, values);
         if (after is { } last)
         {
             values.AddRange([last.Shard.Value, last.Number]);
@@ -90,13 +90,13 @@ internal static class DeadLetterQueries
         StoreSession session, ShardId shard, DeadLetterFilter filter, long above, int limit)
     {
         List<SqlValue> values = [limit, shard.Value, above];
-        var conditions = Conditions(filter, values);
+        var conditions = Conditions(session, filter, values);
         return await session.ReadAsync(
             $"SELECT {Columns}, bytes, output FROM dead_letter WHERE shard = $2 AND number > $3 AND {conditions} ORDER BY number LIMIT $1",
             row => FromRow(row, true), [.. values]).ConfigureAwait(false);
     }
 
-    private static string Conditions(DeadLetterFilter filter, List<SqlValue> values)
+    private static string Conditions(StoreSession session, DeadLetterFilter filter, List<SqlValue> values)
     {
         var conditions = "true";
         void Add(string condition, SqlValue value)
@@ -107,7 +107,14 @@ internal static class DeadLetterQueries
 
         if (filter.Topic is { } topic) Add("topic =", topic);
         if (filter.Reason is { } reason) Add("reason =", reason);
-        if (filter.Station is { } station) Add("station =", SqlValue.Key(station));
+        if (filter is { Station: { } station, SearchesLists: false }) Add("station =", SqlValue.Key(station));
+        if (filter is { Station: { } listed, SearchesLists: true })
+        {
+            values.AddRange([SqlValue.Key(listed), SqlValue.Key(""), RejectedItems.MarkOf(listed)]);
+            var (own, none, mark) = ($"${values.Count - 2}", $"${values.Count - 1}", $"${values.Count}");
+            conditions += $" AND station IN ({own}, {none}) AND (station = {own} OR (form = {(int)RejectedForm.Items} AND {session.BytesContain(mark)}))";
+        }
+
         if (filter.SinceMs is { } since) Add("time_ms >=", since);
         if (filter.UntilMs is { } until) Add("time_ms <", until);
         if (filter.State is { } state) conditions += $" AND state = {(int)state}";

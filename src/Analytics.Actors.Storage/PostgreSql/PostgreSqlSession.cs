@@ -45,6 +45,8 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
     public override string NowMs => "(extract(epoch FROM clock_timestamp()) * 1000)::bigint";
     public override string VersionTableQuery => "SELECT 1 WHERE to_regclass('schema_version') IS NOT NULL";
 
+    public override string BytesContain(string parameter) => $"position({parameter} IN bytes) > 0";
+
     public override string KeyEndsWith(string parameter) => $"substr(key, length(key) - length({parameter}) + 1) = {parameter}";
 
     public override List<T> Query<T>(string sql, Func<ISqlRow, T> row, params ReadOnlySpan<SqlValue> values)

@@ -90,6 +90,26 @@ public abstract partial class CheckpointStoreConformance
     }
 
     [Fact]
+    public async Task A_station_is_found_in_the_lists_of_several_stations()
+    {
+        var owner = await TakeOver(Zero);
+        await Commit(Checkpoint(Zero, owner.Epoch.Value, 1) with
+        {
+            DeadLettersAdded = [ListOf(1, "站\"1", "S2"), ListOf(2, "站\"10", "S2"), NewDeadLetter(Zero, 3, 30) with { Station = "站\"1" }],
+        });
+
+        (await List(new DeadLetterFilter(Station: "站\"1") { SearchesLists = true }, null, 10)).ShouldBe(["0-3", "0-1"]);
+        (await List(new DeadLetterFilter(Station: "站\"1"), null, 10)).ShouldBe(["0-3"]);
+
+        static DeadLetter ListOf(long number, params string[] stations)
+        {
+            var list = NewDeadLetter(Zero, number, 10 * number) with { Station = "", Form = RejectedForm.Items };
+            var entries = stations.Select(station => Encoding.UTF8.GetString(RejectedItems.EntryOf(list with { Station = station })));
+            return list with { Bytes = Encoding.UTF8.GetBytes($"[{string.Join(',', entries)}]") };
+        }
+    }
+
+    [Fact]
     public async Task A_dead_letter_change_records_user_and_time_and_skips_missing_dead_letters()
     {
         var owner = await TakeOver(Zero);

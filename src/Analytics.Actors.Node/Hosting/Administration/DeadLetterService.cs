@@ -156,7 +156,8 @@ internal sealed class DeadLetterService : IDisposable
 
         public async Task ByFilterAsync(CancellationToken cancellation)
         {
-            var filter = request.Filter with { State = DeadLetterState.Open, OmitsCalls = true };
+            // Discarding a list would also discard the items of other stations.
+            var filter = request.Filter with { State = DeadLetterState.Open, OmitsCalls = true, SearchesLists = request.State == DeadLetterState.Replayed };
             for (var number = 0; number < service.shardsEver; number++)
             {
                 var shard = new ShardId(number);

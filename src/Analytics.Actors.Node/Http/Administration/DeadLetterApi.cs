@@ -40,7 +40,7 @@ internal static class DeadLetterApi
         var limit = JsonResponses.Limit(request, 100);
         var filter = Filter(request);
         // A skipped call only repeats what the dead letter of its dependency says.
-        filter = filter with { OmitsSkipped = filter is { Reason: null, Module: null } };
+        filter = filter with { OmitsSkipped = filter is { Reason: null, Module: null }, SearchesLists = true };
         DeadLetterId? after = null;
         if (request.Query.TryGetValue("after", out var given)) after = Id(given.ToString(), "after");
         var deadLetters = await Service(node).ListAsync(filter, after, limit, request.HttpContext.RequestAborted);

@@ -108,19 +108,39 @@ public sealed class DeadLetterCommandTests : IDisposable
         await node.WaitReadyAsync();
         await using var platform = new Platform(broker, strict);
         const int DeadLetterCount = 500;
-        await platform.SendAsync("METERS", $"[{string.Join(',', Enumerable.Repeat("""{"stationId":"S1","value":"a"}""", DeadLetterCount))}]");
-        Task WaitForAsync(int count) =>
-            node.WaitUntilAsync("all letters", async () => (await node.ReadAsync("/api/v1/dead-letters?limit=1000")).AsArray().Count == count);
-        // One dead letter lists the items after the first 100. Each replayed item is a record of its own.
-        await WaitForAsync(101);
+        foreach (var items in Enumerable.Repeat("""{"stationId":"S1","value":"a"}""", DeadLetterCount).Chunk(50))
+            await platform.SendAsync("METERS", $"[{string.Join(',', items)}]");
+        Task WaitAllAsync() => node.WaitUntilAsync("all letters", async () => (await node.ReadAsync("/api/v1/dead-letters?limit=1000")).AsArray().Count == DeadLetterCount);
+        await WaitAllAsync();
         var (code, output, error) = await Run(node, "replay", "--all", "--limit", "5000", "--by", "anna");
         code.ShouldBe(CommandRoot.Done, error);
-        output.ShouldStartWith("101 replayed: ");
-        await WaitForAsync(DeadLetterCount);
+        output.ShouldStartWith($"{DeadLetterCount} replayed: ");
+        await WaitAllAsync();
         (code, output, error) = await Run(node, "replay", "--all", "--limit", $"{DeadLetterCount}", "--by", "anna");
         code.ShouldBe(CommandRoot.Done, error);
         output.ShouldStartWith($"{DeadLetterCount} replayed: ");
         output.ShouldNotContain("More dead letters match");
+    }
+
+    [Fact]
+    public async Task The_lists_of_a_record_with_many_invalid_items_are_replayed_by_one_command()
+    {
+        const int Items = 3_000;
+        var strict = Pipeline("number");
+        using var broker = LiveNode.StartBroker(strict);
+        await using var node = new LiveNode(LiveNode.Options(broker.BootstrapServers, folder.FullName), strict, new TestModule("m", (_, _) => default));
+        await node.StartAsync();
+        await node.WaitReadyAsync();
+        await using var platform = new Platform(broker, strict);
+        await platform.SendAsync("METERS", $"[{string.Join(',', Enumerable.Repeat("""{"stationId":"S1","value":"a"}""", Items))}]");
+        var count = 0;
+        await node.WaitUntilAsync("the dead letters", async () => (count = (await node.ReadAsync("/api/v1/dead-letters?limit=1000")).AsArray().Count) > 0);
+        count.ShouldBeInRange(103, 110);
+
+        var (code, output, error) = await Run(node, "replay", "--all", "--by", "anna");
+
+        code.ShouldBe(CommandRoot.Done, error);
+        output.ShouldStartWith($"{count} replayed: ");
     }
 
     [Fact]
