@@ -44,7 +44,7 @@ internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsy
     private static readonly TimeSpan KillGrace = TimeSpan.FromSeconds(1);
 
     // The time limit for a module's cleanup and exit handlers.
-    private static readonly TimeSpan EndLimit = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan EndLimit = TimeSpan.FromSeconds(10), LoadGrace = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MinPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(30);
 
@@ -250,7 +250,11 @@ internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsy
             if (slots.Count == 0) allEnded.TrySetResult();
         }
 
-        if (await Task.WhenAny(allEnded.Task, Task.Delay(EndLimit, time)).ConfigureAwait(false) != allEnded.Task)
+        var limit = Task.Delay(EndLimit, time);
+        // A process that is still loading would not notice its end, and has nothing to unload.
+        await Task.WhenAny(allEnded.Task, Task.Delay(LoadGrace, time)).ConfigureAwait(false);
+        lock (gate) slots.FindAll(slot => !slot.IsReady).ForEach(slot => slot.Worker.Kill());
+        if (await Task.WhenAny(allEnded.Task, limit).ConfigureAwait(false) != allEnded.Task)
         {
             lock (gate) slots.ForEach(slot => slot.Worker.Kill());
             await Task.WhenAny(allEnded.Task, Task.Delay(KillGrace, time)).ConfigureAwait(false);

@@ -37,6 +37,20 @@ public sealed partial class WorkerGroupTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_process_that_is_still_loading_does_not_delay_the_end_of_its_group()
+    {
+        Start(processes: 1, threads: 1);
+        Call("a");
+
+        var closing = group!.DisposeAsync().AsTask();
+        Pass(TimeSpan.FromSeconds(1));
+
+        await Waiting.UntilAsync(() => Task.FromResult(workers[0].IsKilled), () => Task.FromResult("the end of the process"));
+        workers[0].End("killed");
+        await closing.EventuallyAsync();
+    }
+
+    [Fact]
     public void A_long_call_causes_few_checks_and_still_times_out_on_time()
     {
         Start(processes: 1, threads: 1);
