@@ -45,9 +45,10 @@ public sealed class CSharpProjectTests : IDisposable
     public async Task What_a_module_writes_to_the_descriptor_of_standard_output_stays_out_of_the_trace()
     {
         await BuildAsync("", """
+            public sealed record Input(int Seq);
             public sealed class Native
             {
-                public object Call(JsonElement input)
+                public object Call(Input input)
                 {
                     Console.OpenStandardOutput().Write("from a library\n"u8);
                     return new { value = "done" };

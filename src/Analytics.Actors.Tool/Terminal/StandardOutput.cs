@@ -17,7 +17,8 @@ internal static partial class StandardOutput
         var copy = dup(Output);
         _ = dup2(Error, Output);
         Console.SetOut(new StreamWriter(new DescriptorStream(copy), Console.OutputEncoding, BufferChars) { AutoFlush = true });
-        var original = FormattableString.Invariant($"/dev/fd/{copy}");
+        // Opening the path would truncate a redirected file, so the commands that accept a dash get that.
+        var original = args[0] is "export" or "recompute" ? "-" : FormattableString.Invariant($"/dev/fd/{copy}");
         return Array.ConvertAll(args, argument =>
         {
             var value = argument.StartsWith("--", StringComparison.Ordinal) ? argument[(argument.IndexOf('=') + 1)..] : argument;
