@@ -33,12 +33,15 @@ internal sealed partial class NodeCore
         failure.GetBaseException() is not OutOfMemoryException && CurrentShard is { } shard
         && slots.TryGetValue(shard, out var slot) && slot.Phase != ShardPhase.Waiting;
 
-    private void RunOnce(ShardSlot slot, Action step, long nowMs, List<NodeEffect> effects)
+    private void RunOnce(ShardSlot slot, Action step, long nowMs, List<NodeEffect> effects) => RunOnce(slot, step, static run => run(), nowMs, effects);
+
+    // For the steps of every commit, which must allocate no closure.
+    private void RunOnce<T>(ShardSlot slot, T arguments, Action<T> step, long nowMs, List<NodeEffect> effects)
     {
         try
         {
             Enter(slot);
-            step();
+            step(arguments);
         }
         catch (Exception failure) when (IsContainable(failure))
         {

@@ -28,6 +28,7 @@ internal sealed partial class NodeCore
 
     // The distinct slots that changed since effects were last collected. The flag means that any slot may have changed.
     private readonly List<ShardSlot> touched = [];
+    private readonly List<ShardSlot> committing = [];
     private bool isAnyTouched = true;
     private readonly List<OutboxEntry> sendable = [];
     private readonly ShardReaders sources;
@@ -281,7 +282,10 @@ internal sealed partial class NodeCore
     private void Finish(IReadOnlyList<CheckpointOutcome> outcomes, long nowMs, List<NodeEffect> effects)
     {
         foreach (var (slot, number, outcome) in commits.Finish(outcomes, nowMs, effects))
-            RunOnce(slot, () => Finish(slot, number, outcome, nowMs, effects), nowMs, effects);
+        {
+            var step = (core: this, slot, number, outcome, nowMs, effects);
+            RunOnce(slot, step, static the => the.core.Finish(the.slot, the.number, the.outcome, the.nowMs, the.effects), nowMs, effects);
+        }
     }
 
     private void Finish(ShardSlot slot, long number, CheckpointOutcome outcome, long nowMs, List<NodeEffect> effects)
@@ -531,7 +535,11 @@ internal sealed partial class NodeCore
     private void StartCommit(long nowMs, List<NodeEffect> effects)
     {
         List<ShardCheckpoint> checkpoints = [];
-        foreach (var slot in slots.Values.ToList()) RunOnce(slot, () => commits.AddCheckpoint(slot, checkpoints, nowMs), nowMs, effects);
+        // A failure can remove a slot.
+        for (var index = 0; index < slots.Count; index++) committing.Add(slots.GetValueAtIndex(index));
+        foreach (var slot in committing)
+            RunOnce(slot, (commits, slot, checkpoints, nowMs), static the => the.commits.AddCheckpoint(the.slot, the.checkpoints, the.nowMs), nowMs, effects);
+        committing.Clear();
         commits.Start(checkpoints, nowMs, effects);
     }
 
