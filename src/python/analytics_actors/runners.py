@@ -175,7 +175,7 @@ class Coroutines:
         import asyncio
 
         # The constructor bypasses the module's task factory. An eager one would finish the call before the task is registered.
-        task = self._context.run(asyncio.Task, self._run(number, call, trace), loop=self.loop)
+        task = self._context.run(lambda: asyncio.Task(self._run(number, call, trace), loop=self.loop))
         self._tasks[number] = task
         # A task that is canceled before its first step never runs its coroutine.
         task.add_done_callback(lambda _: self._reply(number, ERROR, b"CancelledError", 0.0))

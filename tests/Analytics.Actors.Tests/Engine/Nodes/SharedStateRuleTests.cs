@@ -25,11 +25,12 @@ public class SharedStateRuleTests
     [
         "ArrayFields.Rule", "ArrayFields.fields", "EarlierStores.ends", "EarlierStores.stores", "EnvelopePlan.listFields", "ExecutionPlan.steps",
         "ExecutionPlans.bySource", "ExecutionPlans.byTopic", "ExecutionPlans.inOrder", "ExecutionPlans.readers", "FieldLocator.SlotCount",
-        "FieldNameCache.wanted", "Node.Children", "Node.Names", "Node.name", "Node.slot", "OcppPresets.Defaults", "ReadFields.names",
+        "Node.Children", "Node.Names", "Node.name", "Node.slot", "OcppPresets.Defaults", "ReadFields.names",
         "SampleLayout.aggregations", "SampleLayout.columns", "SkippedRecords.all", "ValueSchema.Element", "ValueSchema.Kind", "ValueSchema.fields",
         "TopicGroups.bySource", "TopicGroups.groups", "TopicGroups.ordered", "TopicGroups.ranks", "ExecutionPlans.byModule",
         "ExecutionPlans.coupledTo", "ExecutionPlans.sharingRecords", "TopicGroups.ItemLinks", "TopicGroups.ofItems",
-        "ChargerTable.byId", "ChargerTable.successors", "Exclusions.periods",
+        "ChargerTable.byId", "ChargerTable.successors", "Exclusions.periods", "DeclaredNames.anyCase", "DeclaredNames.exact",
+        "FieldNameCache.slots", "JsonFaults.NotObjects",
     ];
 
     // Caches that one write replaces with an immutable value. Readers read them once, and the value of any thread is valid.

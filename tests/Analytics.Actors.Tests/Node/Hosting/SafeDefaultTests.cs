@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Hosting.Consuming;
 using Analytics.Actors.Node.Workers.Output;
 using Analytics.Actors.Tests.Node.Http;
 using Analytics.Actors.Tests.Tool.Cli;
@@ -115,6 +116,8 @@ public sealed class SafeDefaultTests
             await using var platform = new Platform(broker, LiveNode.Meters);
             await platform.SendAsync("METERS", """[{"stationId": "S1", "value": 1}]""");
             await node.WaitAppliedAsync("METERS", 1);
+            // A poll names the store in the group's offsets.
+            await node.WaitUntilAsync("the claim", async () => (await GroupClaim.ReadAsync(node.Host.Connections!.Lookup, ["METERS"], null)).Count > 0);
             await node.Host.StopAsync();
         }
     }

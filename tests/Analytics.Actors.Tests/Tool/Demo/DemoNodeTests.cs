@@ -62,11 +62,11 @@ public sealed class DemoNodeTests : IAsyncLifetime
     [Fact, Trait("Tier", "Gate")]
     public async Task A_failed_loop_fails_all_queries()
     {
-        var shards = node.Host.Running!.Shards;
-        var broken = (await shards.PhasesAsync())[0];
-        shards.Post(new DeadLettersRequested(broken.Shard, broken.Epoch!.Value, null!, DeadLetterState.Discarded, "test"));
-        await CheckQueriesFailAsync($"Shard {broken.Shard} failed: ");
+        node.Host.Running!.Shards.Post(new UnknownMessage());
+        await CheckQueriesFailAsync("Unknown node message type.");
     }
+
+    private sealed record UnknownMessage : NodeMessage;
 
     [Fact, Trait("Tier", "Gate")]
     public async Task A_node_that_is_asked_to_leave_fails_all_queries()

@@ -141,7 +141,7 @@ public sealed class WebAccessTests : IDisposable
         if (!hasContentLength) await stream.WriteAsync(Encoding.ASCII.GetBytes($"{Most + 100:x}\r\n{new string(' ', Most + 1)}"));
         using var reader = new StreamReader(stream, Encoding.ASCII);
         (await reader.ReadLineAsync().EventuallyAsync()).ShouldBe("HTTP/1.1 413 Payload Too Large");
-        (await reader.ReadToEndAsync().EventuallyAsync()).ShouldContain("{\"error\":\"Request body too large");
+        (await reader.ReadToEndAsync().EventuallyAsync()).ShouldContain("{\"error\":\"The request is too large. The limit is 4 MB");
     }
 
     private Task<LiveNode> StartAsync(AccessOptions access) => LiveNode.ListeningAsync(folder.FullName, access);
