@@ -138,7 +138,8 @@ internal static class StationApi
     /// <summary>Returns the newest open dead letters of a station.</summary>
     public static async Task<IReadOnlyList<StoredDeadLetter>> DeadLettersAsync(IAdminAccess node, string id, CancellationToken cancellation) =>
         await DeadLetterApi.Service(node).ListAsync(
-            new DeadLetterFilter(Station: id, State: DeadLetterState.Open) { OmitsCalls = true, SearchesLists = true }, null, StationFacts.MaxDeadLetters, cancellation);
+            new DeadLetterFilter(Station: id, State: DeadLetterState.Open) { OmitsCalls = true, SearchesLists = true },
+            null, StationFacts.MaxDeadLetters, cancellation);
 
     /// <summary>
     /// Executes a command and responds once its effect has been committed. Returns 404 for an unknown station, and 409 if another node owns the
