@@ -90,7 +90,9 @@ internal sealed class BrokerGuard(NodeContext context, ClusterRegistrar registra
         var evidence = await ReadEvidenceAsync(context.Cluster.Id, counts, cancellation).ConfigureAwait(false);
         var isMirror = await evidence.HasSameTopicAsync().ConfigureAwait(false) == false
             && await evidence.HasOldRecordsAsync(context.Kafka, Group, cancellation).ConfigureAwait(false);
+        var isNew = isMirror && mirrorRefusal is null;
         mirrorRefusal = isMirror ? "The brokers have the store's cluster id, but all topics have other ids, and one has old records." : null;
+        if (isNew) context.Observer.Warn(Problem!);
         if (mirrorRefusal is { } refusal) throw new BrokerUnavailableException(refusal);
     }
 
