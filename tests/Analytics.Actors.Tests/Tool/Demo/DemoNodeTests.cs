@@ -1,7 +1,5 @@
-using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Kafka.Embedded;
-using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Tests.Node.Http;
 using Analytics.Actors.Tool.Demo;
 
