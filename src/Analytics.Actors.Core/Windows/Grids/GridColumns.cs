@@ -75,8 +75,17 @@ internal sealed record GridColumns
     /// <summary>True if some period has values from several rows.</summary>
     public bool HasRanksPerKey => Ranks?.Length > Count;
 
-    public long SizeBytes => ((RowTimes?.Length ?? 0) * sizeof(long)) + Keys.Sum(key => key.Length + 32L)
-        + Keyed.Concat(Single).Sum(column => column?.SizeBytes ?? 0);
+    public long SizeBytes
+    {
+        get
+        {
+            long bytes = (RowTimes?.Length ?? 0) * sizeof(long);
+            foreach (var key in Keys) bytes += key.Length + 32L;
+            foreach (var column in Keyed) bytes += column.SizeBytes;
+            foreach (var column in Single) bytes += column?.SizeBytes ?? 0;
+            return bytes;
+        }
+    }
 
     public long PeriodLocalMs(int row) => EndLocalMs - (Count - 1 - row) * PeriodMs;
 
@@ -198,7 +207,12 @@ internal sealed record GridColumns
         return newest;
     }
 
-    public bool HasSingleNumber(int row) => Array.Exists(Single, column => column?.IsMissing(row) == false);
+    public bool HasSingleNumber(int row)
+    {
+        foreach (var column in Single)
+            if (column?.IsMissing(row) == false) return true;
+        return false;
+    }
 
     public bool HasNumber(int row, int key)
     {

@@ -30,6 +30,8 @@ internal sealed class MergeWindow : TopicWindow
     private static readonly Rejection TooManyTariffs = new(
         "window-full", FormattableString.Invariant($"The station already has {UpdateGroup.WaitingMax:N0} tariffs that have yet to take effect."));
 
+    private static readonly Comparer<Edit> ByDevice = Comparer<Edit>.Create(static (one, other) => DeviceCode.Compare(one.Update.Device, other.Update.Device));
+
     // The first "count" slots are sorted by device, then in ascending order of precedence.
     private ItemUpdate[] slots = [];
     private int count, deviceCount;
@@ -283,7 +285,7 @@ internal sealed class MergeWindow : TopicWindow
             return isChanged;
         }
 
-        Edit[] sorted = [.. edits.ToArray().Order(Comparer<Edit>.Create(static (one, other) => DeviceCode.Compare(one.Update.Device, other.Update.Device)))];
+        var sorted = edits.ToArray().Order(ByDevice).ToArray();
         var edited = new List<ItemUpdate>(count + sorted.Length);
         var (changed, copied) = (false, 0);
         for (int first = 0, next = 0; first < sorted.Length; first = next)
