@@ -30,7 +30,7 @@ public class SharedStateRuleTests
         "TopicGroups.bySource", "TopicGroups.groups", "TopicGroups.ordered", "TopicGroups.ranks", "ExecutionPlans.byModule",
         "ExecutionPlans.coupledTo", "ExecutionPlans.sharingRecords", "TopicGroups.ItemLinks", "TopicGroups.ofItems",
         "ChargerTable.byId", "ChargerTable.successors", "Exclusions.periods", "DeclaredNames.anyCase", "DeclaredNames.exact",
-        "FieldNameCache.slots", "JsonFaults.NotObjects",
+        "FieldNameCache.slots", "JsonFaults.NotObjects", "MergeWindow.ByDevice",
     ];
 
     // Caches that one write replaces with an immutable value. Readers read them once, and the value of any thread is valid.
