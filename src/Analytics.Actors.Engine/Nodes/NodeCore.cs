@@ -269,10 +269,7 @@ internal sealed partial class NodeCore
         isAnyTouched = true;
         foreach (var slot in slots.Values.ToList())
         {
-            slot.DueMs -= back;
-            slot.CheckpointMs -= back;
-            slot.DeferredSinceMs -= back;
-            slot.LoadRetryMs -= back;
+            slot.SetBack(back);
             if (slot.Phase == ShardPhase.Running) RunOnce(slot, () => slot.Shard!.ClockSetBack(back, nowMs), nowMs, effects);
         }
 

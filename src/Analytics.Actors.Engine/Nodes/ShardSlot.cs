@@ -84,6 +84,16 @@ internal sealed class ShardSlot(ShardId id)
     /// <summary>Returns true if a releasing shard has drained its calls and outputs, or has reached its time limit.</summary>
     public bool ReleaseIsDue(long nowMs) => Phase == ShardPhase.Releasing && (DueMs <= nowMs || Shard!.IsDrained);
 
+    /// <summary>Moves the slot's times with a clock that was set back.</summary>
+    public void SetBack(long backMs)
+    {
+        DueMs -= backMs;
+        CheckpointMs -= backMs;
+        DeferredSinceMs -= backMs;
+        LoadRetryMs -= backMs;
+        FailedMs -= backMs;
+    }
+
     public void Refresh()
     {
         WakeMs = Phase is ShardPhase.Waiting or ShardPhase.Releasing ? DueMs : null;

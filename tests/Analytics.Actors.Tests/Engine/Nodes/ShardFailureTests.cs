@@ -40,6 +40,30 @@ public class ShardFailureTests
     }
 
     [Fact]
+    public void The_pause_is_short_again_after_a_long_run_even_if_the_clock_was_set_back()
+    {
+        var isBroken = true;
+        var node = new CoreNode(OneModule(), new CoreNodeOptions
+        {
+            ExpectsFailures = true,
+            Adjust = settings => settings with { ApplyTimes = (_, _) => isBroken ? throw new InvalidOperationException("broken") : 1 },
+        });
+        node.Produce(Meters, Values(1, "S1"));
+        node.Advance(600_000);
+        isBroken = false;
+        node.Advance(1_000_000);
+        node.Advance(-3_600_000);
+        node.Send(new TimePassed());
+
+        isBroken = true;
+        node.Produce(Meters, Values(2, "S1"));
+        isBroken = false;
+        node.Advance(30_000);
+
+        node.Calls.Count.ShouldBe(2);
+    }
+
+    [Fact]
     public void A_failure_while_a_checkpoint_is_taken_leaves_the_other_shards_in_the_commit()
     {
         var node = new CoreNode(OneModule(), new CoreNodeOptions { Shards = 4 });
