@@ -14,8 +14,6 @@ namespace Analytics.Actors.Tool.Cli.Offline;
 /// </summary>
 internal sealed class ExportCommand
 {
-    private const string StandardOutput = "-";
-
     private readonly Option<string> module = new(
         "--module") { Description = "Module whose inputs are written.", HelpName = "NAME", Required = true };
     private readonly Option<string> destination = new("--out")
@@ -53,7 +51,7 @@ internal sealed class ExportCommand
         var path = parse.GetValue(destination)!;
         var error = parse.InvocationConfiguration.Error;
         var isParquet = IsParquet(path);
-        using var file = path == StandardOutput ? null : OutputFile.Create(parse, path);
+        using var file = StandardOutput.IsNamedBy(path) ? null : OutputFile.Create(parse, path);
         var past = await source.OpenAsync(parse, [name], cancellation).ConfigureAwait(false);
         var pipeline = past.Pipeline;
         // The model that the examples will train usually does not exist yet, so the module's code and files are not loaded.
@@ -117,7 +115,7 @@ internal sealed class ExportCommand
     {
         ".PARQUET" or ".PQ" => true,
         ".JSONL" or ".NDJSON" => false,
-        _ when path == StandardOutput => false,
+        _ when StandardOutput.IsNamedBy(path) => false,
         _ => throw new BadArgumentsException(
             $"--out {path}: The file name must end with .parquet or .jsonl. Use - for JSON Lines on standard output."),
     };

@@ -135,7 +135,8 @@ internal sealed class RecomputeCommand
             return await PublishAsync(parse, request, publisher, uploads, computed, cancellation).ConfigureAwait(false);
         var path = parse.GetValue(file)!;
         await WriteAsync(uploads, path, output).ConfigureAwait(false);
-        await (path == "-" ? error : output).WriteLineAsync($"Wrote {computed}{(path == "-" ? "" : $" to {path}")}.").ConfigureAwait(false);
+        if (StandardOutput.IsNamedBy(path)) await error.WriteLineAsync($"Wrote {computed}.").ConfigureAwait(false);
+        else await output.WriteLineAsync($"Wrote {computed} to {path}.").ConfigureAwait(false);
         return CommandRoot.Done;
     }
 
@@ -179,7 +180,7 @@ internal sealed class RecomputeCommand
         if (path is null && !parse.GetValue(yes) && !context.IsInteractive)
             throw new BadArgumentsException(
                 "--publish writes to the module's output topic, and there is no terminal to ask. Add --yes to confirm.");
-        if (path is null or "-") return;
+        if (path is null || StandardOutput.IsNamedBy(path)) return;
         if (Path.GetExtension(path).ToLowerInvariant() is ".parquet" or ".csv")
             throw new BadArgumentsException($"--out {path}: recompute writes JSON Lines. Use a name that ends in .jsonl.");
         try
@@ -194,7 +195,7 @@ internal sealed class RecomputeCommand
 
     private static async Task WriteAsync(RecomputeSpool<SpooledUpload> uploads, string path, TextWriter output)
     {
-        await using var written = path == "-" ? null : new StreamWriter(path);
+        await using var written = StandardOutput.IsNamedBy(path) ? null : new StreamWriter(path);
         foreach (var upload in uploads.Read())
             await (written ?? output).WriteAsync($"{Encoding.UTF8.GetString(upload.Json)}\n").ConfigureAwait(false);
     }
