@@ -238,17 +238,25 @@ internal sealed class AppendWindow : EntryWindow
     private bool PruneSuperseded(List<Entry> unpruned)
     {
         if (unpruned.Count == 0) return false;
-        Entries.ToArray().OrderBy(entry => entry.TimeMs).ToArray().CopyTo(Slots);
+        if (!IsInTimeOrder()) Entries.ToArray().OrderBy(entry => entry.TimeMs).ToArray().CopyTo(Slots);
         var newest = Entries[^1].Array;
         var superseded = AlignedShape.FindSuperseded(Plan, Entries);
         if (superseded.Count > 0) Keep((entry, _) => !superseded.Contains(entry.Array), 0);
         if (several?.Length > 2 * MergedEntriesMax || count > MergedEntriesMax) KeepNewest(MergedEntriesMax);
         var added = unpruned.Select(entry => entry.Array).ToHashSet();
-        var isAnyKept = Array.Exists(Entries.ToArray(), entry => added.Contains(entry.Array));
+        var isAnyKept = false;
+        foreach (var entry in Entries) isAnyKept |= added.Contains(entry.Array);
         if (!isAnyKept && unpruned[^1].Array == newest) Context.Times.Warn().EmptyRows++;
         else if (!isAnyKept) Context.Times.WarnOutdated(unpruned[^1].TimeMs, unpruned.Count);
         unpruned.Clear();
         return isAnyKept;
+    }
+
+    private bool IsInTimeOrder()
+    {
+        for (var index = 1; index < count; index++)
+            if (Entries[index - 1].TimeMs > Entries[index].TimeMs) return false;
+        return true;
     }
 
     private void KeepNewest(int countMax)
