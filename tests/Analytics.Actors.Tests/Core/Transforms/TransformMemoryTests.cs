@@ -102,6 +102,16 @@ public class TransformMemoryTests
     }
 
     [Theory]
+    [InlineData(true, 0, 1)]
+    [InlineData(false, 1, 10_001)]
+    public void Many_invalid_items_reject_the_whole_result_only_while_the_last_release_runs(bool precedesUpgrade, int items, int rejected)
+    {
+        var split = Split("[[{stationId: 'S1'}], value][]", Encoding.UTF8.GetBytes(ListOf("1", 10_001)), null, precedesUpgrade: precedesUpgrade);
+
+        (split.Items.Count, split.Rejected.Count).ShouldBe((items, rejected));
+    }
+
+    [Theory]
     [InlineData("value", 250_001, "too-many-items", "more than 250,000 items")]
     [InlineData("from_items([[pad_left('', `70000`), `1`]])", 1, "transform-failed", "a field name")]
     public void A_result_that_exceeds_a_limit_is_one_dead_letter(string expression, int count, string code, string cause)
@@ -205,14 +215,15 @@ public class TransformMemoryTests
     private static SplitRecord Split(string expression, string value, ITransformMemory? memory = null) =>
         Split(expression, Encoding.UTF8.GetBytes(value), null, memory);
 
-    private static SplitRecord Split(string expression, byte[] value, byte[]? key, ITransformMemory? memory = null, string? envelope = null)
+    private static SplitRecord Split(
+        string expression, byte[] value, byte[]? key, ITransformMemory? memory = null, string? envelope = null, bool precedesUpgrade = false)
     {
         var topic = new JsonObject { ["source"] = "raw", ["unwrap"] = "gzip", ["transform"] = expression };
         if (envelope is not null) topic["envelope"] = envelope;
         var pipeline = PipelineFiles.Valid($$"""{ "topics": { "A": {{topic.ToJsonString()}} }, "modules": {} }""");
         var split = new SplitRecord();
         var record = new LogRecord(new TopicPartition("raw", 0), 0, 0, value, key is null ? default(ReadOnlyMemory<byte>?) : key);
-        new SourceSplitter(pipeline.Sources["raw"], 512 * Megabyte, memory).Split(record, split);
+        new SourceSplitter(pipeline.Sources["raw"], 512 * Megabyte, memory, precedesUpgrade).Split(record, split);
         return split;
     }
 
