@@ -59,6 +59,16 @@ public sealed class RecordLimitTests
     }
 
     [Fact]
+    public void Keys_that_their_own_record_evicts_from_a_merged_window_are_dead_letters()
+    {
+        var guns = Enumerable.Range(0, 1_024 + 20).Select(gun => Item($"\"guns\":[{gun}],\"kws\":[1]"));
+        var node = Run(""" "mode": "merge", "shape": {"kind": "aligned", "keys": "guns", "times": "times", "series": ["kws"]} """, guns);
+
+        node.Calls.ShouldHaveSingleItem().Input["guns"]!.AsArray().Select(gun => (int)gun!).Order().ShouldBe(Enumerable.Range(20, 1_024));
+        node.DeadLetterReasons.ShouldBe(Enumerable.Repeat("window-full", 20));
+    }
+
+    [Fact]
     public void A_late_update_that_a_much_larger_one_supersedes_calls_no_module()
     {
         var node = Run(""" "mode": "merge", "time": "time" """, [Item($"\"time\":{CoreNode.StartMs},\"kw\":5,\"text\":\"{new string('x', 2_000)}\"")]);

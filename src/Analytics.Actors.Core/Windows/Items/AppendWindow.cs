@@ -19,6 +19,9 @@ internal sealed class AppendWindow : EntryWindow
     private const int MergedEntriesMax = 1_024;
     private const int SmallResultBytes = 128;
 
+    private static readonly Rejection TooManyMerged = new("window-full", FormattableString.Invariant(
+        $"The station's window holds {MergedEntriesMax:N0} newer items with other keys. Send several keys in one item."));
+
     // Most windows hold one entry and need no array. Larger windows use an array that grows as they fill.
     private Entry single;
     private Entry[]? several;
@@ -85,6 +88,7 @@ internal sealed class AppendWindow : EntryWindow
         var added = TrackAdded(items.Length);
         var lateCount = 0;
         List<Entry>? unpruned = null;
+        Dictionary<byte[], int>? mergedIndexes = null;
         List<(long, int, ReadOnlyMemory<byte>)>? late = null;
         for (var i = 0; i < items.Length; i++)
         {
@@ -109,6 +113,7 @@ internal sealed class AppendWindow : EntryWindow
             {
                 Append(timeMs, item.Span);
                 (unpruned ??= []).Add(Entries[^1]);
+                (mergedIndexes ??= [])[Entries[^1].Array] = i;
                 // Pruning parses all entries, so the further items of a long record are pruned together.
                 if (i < InsertedSinglyMax) changed |= PruneSuperseded(unpruned);
                 continue;
@@ -125,6 +130,7 @@ internal sealed class AppendWindow : EntryWindow
 
         if (late is not null) changed |= MergeLate(late, Capacity, items, added, ref rejected);
         if (unpruned is not null) changed |= PruneSuperseded(unpruned);
+        if (mergedIndexes is not null) KeepNewestMerged(mergedIndexes, items, ref rejected);
         if (added is [_, ..]) RejectEvicted(added, Entries.ToArray().Min(entry => entry.TimeMs), items, ref rejected);
         if (taken is not null) changed = Replace(taken, replacedMs!.Value);
 
@@ -242,7 +248,6 @@ internal sealed class AppendWindow : EntryWindow
         var newest = Entries[^1].Array;
         var superseded = AlignedShape.FindSuperseded(Plan, Entries);
         if (superseded.Count > 0) Keep((entry, _) => !superseded.Contains(entry.Array), 0);
-        if (several?.Length > 2 * MergedEntriesMax || count > MergedEntriesMax) KeepNewest(MergedEntriesMax);
         var added = unpruned.Select(entry => entry.Array).ToHashSet();
         var isAnyKept = false;
         foreach (var entry in Entries) isAnyKept |= added.Contains(entry.Array);
@@ -259,10 +264,15 @@ internal sealed class AppendWindow : EntryWindow
         return true;
     }
 
-    private void KeepNewest(int countMax)
+    // Evicts the entries beyond the limit, and frees the slots of a long record. No call has seen the evicted items of this record, so they are rejected.
+    private void KeepNewestMerged(Dictionary<byte[], int> indexes, ReadOnlySpan<ReadOnlyMemory<byte>> items, ref List<RejectedItem>? rejected)
     {
-        var kept = Entries[Math.Max(0, count - countMax)..];
-        (several, first, count) = (new Entry[countMax + 1], 0, kept.Length);
+        var evictedCount = Math.Max(0, count - MergedEntriesMax);
+        if (evictedCount == 0 && Slots.Length <= 2 * MergedEntriesMax) return;
+        foreach (var entry in Entries[..evictedCount])
+            if (indexes.TryGetValue(entry.Array, out var index)) (rejected ??= []).Add(new RejectedItem(index, TooManyMerged, items[index]));
+        var kept = Entries[evictedCount..];
+        (several, first, count) = (new Entry[MergedEntriesMax + 1], 0, kept.Length);
         kept.CopyTo(several);
     }
 
