@@ -69,6 +69,21 @@ public sealed class RecordLimitTests
     }
 
     [Fact]
+    public void A_late_key_that_a_full_merged_window_rejects_calls_no_module()
+    {
+        var node = Run(
+            """ "mode": "merge", "time": "time", "shape": {"kind": "aligned", "keys": "guns", "times": "times", "series": ["kws"]} """,
+            Enumerable.Range(0, 1_024).Select(gun => Gun(gun, CoreNode.StartMs)));
+
+        node.Produce("T", $"[{Gun(2_000, CoreNode.StartMs - 5_000)}]");
+
+        node.DeadLetterReasons.ShouldBe(["window-full"]);
+        node.Calls.Count.ShouldBe(1);
+
+        static string Gun(int gun, long timeMs) => Item($"\"time\":{timeMs},\"guns\":[{gun}],\"kws\":[1]");
+    }
+
+    [Fact]
     public void A_late_update_that_a_much_larger_one_supersedes_calls_no_module()
     {
         var node = Run(""" "mode": "merge", "time": "time" """, [Item($"\"time\":{CoreNode.StartMs},\"kw\":5,\"text\":\"{new string('x', 2_000)}\"")]);

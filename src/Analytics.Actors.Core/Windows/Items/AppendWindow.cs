@@ -88,7 +88,7 @@ internal sealed class AppendWindow : EntryWindow
         var added = TrackAdded(items.Length);
         var lateCount = 0;
         List<Entry>? unpruned = null;
-        Dictionary<byte[], int>? mergedIndexes = null;
+        var mergedIndexes = Merges ? new Dictionary<byte[], int>() : null;
         List<(long, int, ReadOnlyMemory<byte>)>? late = null;
         for (var i = 0; i < items.Length; i++)
         {
@@ -109,13 +109,13 @@ internal sealed class AppendWindow : EntryWindow
             }
             if (replacedMs is not null) (taken ??= []).Add((timeMs, item));
             else if (Topic.IsSpanContent) TryAddInOrder(timeMs, Context.Project(item.Span));
-            else if (Merges)
+            else if (mergedIndexes is not null)
             {
                 Append(timeMs, item.Span);
                 (unpruned ??= []).Add(Entries[^1]);
-                (mergedIndexes ??= [])[Entries[^1].Array] = i;
+                mergedIndexes[Entries[^1].Array] = i;
                 // Pruning parses all entries, so the further items of a long record are pruned together.
-                if (i < InsertedSinglyMax) changed |= PruneSuperseded(unpruned);
+                if (i < InsertedSinglyMax) changed |= PruneSuperseded(unpruned, mergedIndexes, items, ref rejected);
                 continue;
             }
             else if (time is null) Append(timeMs, item.Span);
@@ -129,8 +129,7 @@ internal sealed class AppendWindow : EntryWindow
         }
 
         if (late is not null) changed |= MergeLate(late, Capacity, items, added, ref rejected);
-        if (unpruned is not null) changed |= PruneSuperseded(unpruned);
-        if (mergedIndexes is not null) KeepNewestMerged(mergedIndexes, items, ref rejected);
+        if (unpruned is not null) changed |= PruneSuperseded(unpruned, mergedIndexes!, items, ref rejected);
         if (added is [_, ..]) RejectEvicted(added, Entries.ToArray().Min(entry => entry.TimeMs), items, ref rejected);
         if (taken is not null) changed = Replace(taken, replacedMs!.Value);
 
@@ -241,13 +240,15 @@ internal sealed class AppendWindow : EntryWindow
     }
 
     // Drops the entries that newer entries supersede, and empties the list of new entries. Returns true if one of these stays.
-    private bool PruneSuperseded(List<Entry> unpruned)
+    private bool PruneSuperseded(
+        List<Entry> unpruned, Dictionary<byte[], int> indexes, ReadOnlySpan<ReadOnlyMemory<byte>> items, ref List<RejectedItem>? rejected)
     {
         if (unpruned.Count == 0) return false;
         if (!IsInTimeOrder()) Entries.ToArray().OrderBy(entry => entry.TimeMs).ToArray().CopyTo(Slots);
         var newest = Entries[^1].Array;
         var superseded = AlignedShape.FindSuperseded(Plan, Entries);
         if (superseded.Count > 0) Keep((entry, _) => !superseded.Contains(entry.Array), 0);
+        KeepNewestMerged(indexes, items, ref rejected);
         var added = unpruned.Select(entry => entry.Array).ToHashSet();
         var isAnyKept = false;
         foreach (var entry in Entries) isAnyKept |= added.Contains(entry.Array);
