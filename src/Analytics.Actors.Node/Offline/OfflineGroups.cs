@@ -33,12 +33,12 @@ internal sealed class OfflineGroups(Func<IEnumerable<ModuleCall>> ready) : IDisp
         if (!started.TryGetValue(call, out var running)) return OfflineModules.Run(modules, call, cancellation);
         while (!running.Task.Wait(HangCheck, cancellation))
         {
-            // Threads cannot be stopped, and the pool starts no further call.
-            if (threads.GetValueOrDefault(call.Module.Name)?.HangingIn(call.Module.Name) >= CallThreads.MaxBlocked)
-                throw new TimeoutException($"Module {call.Module.Name} blocks: {CallThreads.MaxBlocked} of its calls have timed out and still run.");
+            // A pool whose threads all hang starts no further call, so its waiting calls run one at a time.
+            if (running.Executor is CallThreads pool && pool.HangingIn(call.Module.Name) >= CallThreads.MaxBlocked) pool.Withdraw(_ => true);
         }
 
         started.Remove(call);
+        if (running.Task.Result.Kind == CallOutcomeKind.Deferred) return OfflineModules.Run(modules, call, cancellation);
         // Measured time must not reach the output of an offline run.
         return running.Task.Result with { DurationUs = 0 };
     }

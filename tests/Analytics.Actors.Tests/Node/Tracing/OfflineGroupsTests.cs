@@ -17,23 +17,28 @@ public sealed class OfflineGroupsTests
         using var groups = new OfflineGroups(() => calls) { ThreadCountOf = _ => 1 };
         List<string> ran = [];
 
-        groups.Run(Modules(() => ran.Add("first")), calls[0], CancellationToken.None);
-        groups.Run(Modules(() => ran.Add("second")), calls[1], CancellationToken.None);
+        groups.Run(Modules(_ => ran.Add("first")), calls[0], CancellationToken.None);
+        groups.Run(Modules(_ => ran.Add("second")), calls[1], CancellationToken.None);
 
         ran.ShouldBe(["first", "second"]);
     }
 
     [Fact]
-    public void A_module_that_blocks_all_threads_ends_the_run_with_an_error()
+    public void The_calls_behind_a_pool_of_hanging_threads_have_their_results()
     {
-        var calls = Calls(3 * CallThreads.MaxBlocked, timeoutMs: 100);
+        var calls = Calls(CallThreads.MaxBlocked + 2, timeoutMs: 2_000);
         var released = new TaskCompletionSource();
-        var modules = Modules(released.Task.Wait);
+        var modules = Modules(input =>
+        {
+            if (calls.FindIndex(call => call.Input == input) < CallThreads.MaxBlocked) released.Task.Wait();
+        });
         using var groups = new OfflineGroups(() => calls) { ThreadCountOf = _ => CallThreads.MaxBlocked };
         using var limit = new CancellationTokenSource(TimeSpan.FromMinutes(1));
         try
         {
-            Should.Throw<TimeoutException>(() => calls.ForEach(call => groups.Run(modules, call, limit.Token))).Message.ShouldStartWith("Module m blocks");
+            var kinds = calls.ConvertAll(call => groups.Run(modules, call, limit.Token).Kind);
+
+            kinds.ShouldBe([.. Enumerable.Repeat(CallOutcomeKind.Timeout, CallThreads.MaxBlocked), CallOutcomeKind.Result, CallOutcomeKind.Result]);
         }
         finally
         {
@@ -41,11 +46,11 @@ public sealed class OfflineGroupsTests
         }
     }
 
-    private static Dictionary<string, IModule> Modules(Action code) => new()
+    private static Dictionary<string, IModule> Modules(Action<ModuleInput> code) => new()
     {
-        ["m"] = new FunctionModule("m", _ =>
+        ["m"] = new FunctionModule("m", input =>
         {
-            code();
+            code(input);
             return ModuleResult.FromJson("{}"u8.ToArray());
         }),
     };
