@@ -320,18 +320,13 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
     // Returns a description of the brokers if they are unreachable, or null otherwise.
     private string? AwaitedBrokers(NodeConditions conditions, bool isStarting, List<string> critical, List<string> minor)
     {
-        var brokers = $"Kafka at {node.Options.Kafka.BootstrapServers}";
         // A mirror with the store's cluster id responds, but the node does not read it.
-        if (conditions is { BrokersAwayFor: null, ForeignBrokers: { } mirror })
-        {
-            critical.Add(mirror);
-            return brokers;
-        }
-
-        if (conditions.BrokersAwayFor is not { } away) return null;
+        if (conditions is { BrokersAwayFor: null, ForeignBrokers: null }) return null;
+        var brokers = $"Kafka at {node.Options.Kafka.BootstrapServers}";
+        var isStalled = conditions.ForeignBrokers is not null || conditions.BrokersAwayFor >= StalledAfter;
         // A starting node is not unhealthy for this reason, because it has nothing to lose yet.
-        (isStarting || away < StalledAfter ? minor : critical).Add(
-            conditions.ForeignBrokers ?? $"Waiting for {brokers}, which has been unreachable for {away.TotalSeconds:0} s.");
+        (isStalled && !isStarting ? critical : minor).Add(
+            conditions.ForeignBrokers ?? $"Waiting for {brokers}, which has been unreachable for {conditions.BrokersAwayFor?.TotalSeconds:0} s.");
         return brokers;
     }
 
