@@ -93,7 +93,7 @@ internal sealed record DeadLetterFilter(
         if (OmitsCalls && deadLetter.Call is not null) return false;
         if (OmitsSkipped && deadLetter.Reason.Code == DeadLetter.CallSkipped) return false;
         if (deadLetter.TimeMs < SinceMs || deadLetter.TimeMs >= UntilMs) return false;
-        var isListed = SearchesLists && Station is not null && deadLetter.Form == RejectedForm.Items
+        var isListed = SearchesLists && Station is not null && deadLetter is { Station: "", Form: RejectedForm.Items or RejectedForm.Element }
             && deadLetter.Bytes.Span.IndexOf(RejectedItems.MarkOf(Station)) >= 0;
         return Allows(Topic, deadLetter.Source.Topic) && Allows(Reason, deadLetter.Reason.Code) && (isListed || Allows(Station, deadLetter.Station))
             && Allows(Module, deadLetter.Call?.Module) && (State ?? stored.State) == stored.State;

@@ -85,7 +85,8 @@ internal sealed class RejectionLists(int singleMax, Action<DeadLetter> write)
         {
             if (count == 1) return first;
             byte[] bytes = [.. json.WrittenSpan, (byte)']'];
-            var detail = FormattableString.Invariant($"This dead letter lists {count:N0} items of one record. The first one: {first.Reason.Detail}");
+            var owner = station == first.Station ? "" : $", of station {first.Station}";
+            var detail = FormattableString.Invariant($"This dead letter lists {count:N0} items of one record. The first one{owner}: {first.Reason.Detail}");
             return first with
             {
                 Form = first.Form == RejectedForm.Item ? RejectedForm.Items : first.Form, Station = station, Reason = first.Reason with { Detail = detail },

@@ -112,7 +112,8 @@ internal static class DeadLetterQueries
         {
             values.AddRange([SqlValue.Key(listed), SqlValue.Key(""), RejectedItems.MarkOf(listed)]);
             var (own, none, mark) = ($"${values.Count - 2}", $"${values.Count - 1}", $"${values.Count}");
-            conditions += $" AND station IN ({own}, {none}) AND (station = {own} OR (form = {(int)RejectedForm.Items} AND {session.BytesContain(mark)}))";
+            var isListed = $"form IN ({(int)RejectedForm.Items}, {(int)RejectedForm.Element}) AND {session.BytesContain(mark)}";
+            conditions += $" AND station IN ({own}, {none}) AND (station = {own} OR ({isListed}))";
         }
 
         if (filter.SinceMs is { } since) Add("time_ms >=", since);

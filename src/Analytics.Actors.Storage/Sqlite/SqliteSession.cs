@@ -66,9 +66,9 @@ internal sealed class SqliteSession : StoreSession, IDisposable
     /// <summary>True if the file was moved, deleted or replaced since this connection opened it.</summary>
     public bool HasMoved => SqliteNative.HasMoved(Database);
 
-    // The functions for text stop at U+0000, which a key may contain.
     public override string BytesContain(string parameter) => $"instr(bytes, {parameter}) > 0";
 
+    // The functions for text stop at U+0000, which a key may contain.
     public override string KeyEndsWith(string parameter) => $"substr(CAST(key AS BLOB), -length({parameter})) = {parameter}";
 
     public override List<T> Query<T>(string sql, Func<ISqlRow, T> row, params ReadOnlySpan<SqlValue> values)

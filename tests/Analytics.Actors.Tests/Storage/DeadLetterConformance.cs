@@ -89,8 +89,10 @@ public abstract partial class CheckpointStoreConformance
         await AssertMatches(new DeadLetterFilter(Topic: "METERS' OR 1=1 --"));
     }
 
-    [Fact]
-    public async Task A_station_is_found_in_the_lists_of_several_stations()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_station_is_found_in_the_lists_of_several_stations(bool hasElements)
     {
         var owner = await TakeOver(Zero);
         await Commit(Checkpoint(Zero, owner.Epoch.Value, 1) with
@@ -101,9 +103,9 @@ public abstract partial class CheckpointStoreConformance
         (await List(new DeadLetterFilter(Station: "站\"1") { SearchesLists = true }, null, 10)).ShouldBe(["0-3", "0-1"]);
         (await List(new DeadLetterFilter(Station: "站\"1"), null, 10)).ShouldBe(["0-3"]);
 
-        static DeadLetter ListOf(long number, params string[] stations)
+        DeadLetter ListOf(long number, params string[] stations)
         {
-            var list = NewDeadLetter(Zero, number, 10 * number) with { Station = "", Form = RejectedForm.Items };
+            var list = NewDeadLetter(Zero, number, 10 * number) with { Station = "", Form = hasElements ? RejectedForm.Element : RejectedForm.Items };
             var entries = stations.Select(station => Encoding.UTF8.GetString(RejectedItems.EntryOf(list with { Station = station })));
             return list with { Bytes = Encoding.UTF8.GetBytes($"[{string.Join(',', entries)}]") };
         }

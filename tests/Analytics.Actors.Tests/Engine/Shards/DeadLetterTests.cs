@@ -94,6 +94,8 @@ public class DeadLetterTests
         var rows = Rows(node);
         rows.Count.ShouldBeInRange(100, 210);
         rows.ShouldAllBe(row => row.DeadLetter.Bytes.Length == row.DeadLetter.Length);
+        rows.Where(row => row.DeadLetter.Station == "").ShouldNotBeEmpty();
+        rows.Where(row => row.DeadLetter.Station == "").ShouldAllBe(row => row.DeadLetter.Reason.Detail.Contains("The first one, of station S"));
         node.DeadLetters.Count.ShouldBe(rows.Count);
 
         node.Restart(PipelineFiles.Valid(Anything.Replace("\"window\": 9", $"\"window\": {Items}")));
