@@ -251,16 +251,21 @@ internal sealed partial class WorkerGroup : ICallExecutor, IWorkerListener, IAsy
         }
 
         var limit = Task.Delay(EndLimit, time);
-        // A process that is still loading would not notice its end, and has nothing to unload.
+        // A starting node must not wait for a long load, during which a process does not notice its end.
         await Task.WhenAny(allEnded.Task, Task.Delay(LoadGrace, time)).ConfigureAwait(false);
-        lock (gate) slots.FindAll(slot => !slot.IsReady).ForEach(slot => slot.Worker.Kill());
+        if (Code is null) KillAll();
         if (await Task.WhenAny(allEnded.Task, limit).ConfigureAwait(false) != allEnded.Task)
         {
-            lock (gate) slots.ForEach(slot => slot.Worker.Kill());
+            KillAll();
             await Task.WhenAny(allEnded.Task, Task.Delay(KillGrace, time)).ConfigureAwait(false);
         }
 
         await timer.DisposeAsync().ConfigureAwait(false);
+
+        void KillAll()
+        {
+            lock (gate) slots.ForEach(slot => slot.Worker.Kill());
+        }
     }
 
     TimeSpan IWorkerListener.OnMessages(IWorker worker, List<WorkerMessage> messages)

@@ -51,6 +51,24 @@ public sealed partial class WorkerGroupTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_further_process_that_is_still_loading_has_time_to_unload()
+    {
+        Start(processes: 2, threads: 1);
+        Call("a", "b", "c");
+        workers[0].Ready();
+        Pass(TimeSpan.FromSeconds(1));
+        workers.Count.ShouldBe(2);
+
+        var closing = group!.DisposeAsync().AsTask();
+        Pass(TimeSpan.FromSeconds(5));
+        workers[0].End("exit code 0");
+        workers[1].End("exit code 0");
+        await closing.EventuallyAsync();
+
+        workers[1].IsKilled.ShouldBeFalse();
+    }
+
+    [Fact]
     public void A_long_call_causes_few_checks_and_still_times_out_on_time()
     {
         Start(processes: 1, threads: 1);
