@@ -34,7 +34,7 @@ internal static class CommandRoot
     {
         if (workshop is null && WorkshopTool.Forward(args) is { } exitCode) return exitCode;
         var printsResultsOfModules = args is ["trace" or "evaluate" or "export" or "recompute", ..] or ["modules", "try", ..];
-        if (printsResultsOfModules && !OperatingSystem.IsWindows()) args = StandardOutput.Reserve(args);
+        if (printsResultsOfModules && !OperatingSystem.IsWindows()) StandardOutput.Reserve();
         ModuleConsole.Install();
         using var signals = new StopSignals(ignoresInterrupts: args.Contains(SelfLauncher.UntilInputEnds));
         return await RunAsync(args, CliContext.Default, Console.Out, Console.Error, signals.Stop, workshop).ConfigureAwait(false);

@@ -52,6 +52,12 @@ public sealed class ExportCommandTests : IDisposable
         ((string?)rows[4]["station"], (string?)rows[4]["batch_id"], (string?)rows[4]["origin"]).ShouldBe(("s1", "load:0:4", "2023-11-15T05:00:00.000Z"));
     }
 
+    [Theory]
+    [InlineData("--out=/dev/stdout")]
+    [InlineData("--out:/dev/fd/1")]
+    [InlineData("--out=/proc/self/fd/1")]
+    public async Task A_path_of_standard_output_is_not_opened(string option) => Rows(await ExportAsync("model", Hours(0, 1), option)).Count.ShouldBe(2);
+
     [Fact]
     public async Task The_calls_of_different_stations_run_concurrently_and_the_rows_keep_their_order()
     {
