@@ -55,6 +55,7 @@ internal sealed class PositionLookup : IDisposable
     // The leader of each partition as of the last metadata request, or -1.
     private volatile Dictionary<TopicPartition, int> leaders = [];
     private bool? isEmbedded;
+    private bool hasAddedBootstrap;
     private bool isDisposed;
 
     /// <param name="group">The group whose committed offsets are queried. The group is never joined.</param>
@@ -440,11 +441,29 @@ internal sealed class PositionLookup : IDisposable
     // Requests the list of all topics, because a request for a topic by name may auto-create it.
     private List<TopicMetadata> Describe()
     {
-        var topics = admin.GetMetadata(timeout).Topics;
+        var topics = ReadMetadata().Topics;
         Replicas = ReplicationFactors.Of(topics);
         leaders = topics.SelectMany(topic => topic.Partitions, (topic, partition) => (new TopicPartition(topic.Topic, partition.PartitionId), partition.Leader))
             .ToDictionary();
         return topics;
+    }
+
+    // librdkafka 2.16 cancels its return to the bootstrap servers if it handles a metadata response just after the last connection has closed. Without
+    // help, this client would then never find brokers with new addresses. The library keeps every added address, so it gets one per outage.
+    private Metadata ReadMetadata()
+    {
+        try
+        {
+            var metadata = admin.GetMetadata(timeout);
+            hasAddedBootstrap = false;
+            return metadata;
+        }
+        catch (KafkaException) when (!hasAddedBootstrap)
+        {
+            reader.AddBrokers(address);
+            hasAddedBootstrap = true;
+            throw;
+        }
     }
 
     // A request with a partition that has no leader would wait for its whole timeout.

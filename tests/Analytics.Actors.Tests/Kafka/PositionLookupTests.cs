@@ -1,3 +1,4 @@
+using System.Net;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Positions;
@@ -14,6 +15,41 @@ public class PositionLookupTests
 
     [Fact]
     public Task Concurrent_lookups_each_get_their_own_result() => LookUpConcurrentlyAsync(_ => { });
+
+    [Fact]
+    public async Task Brokers_with_new_addresses_are_found_even_if_the_library_does_not_bootstrap_again()
+    {
+        using var moved = EmbeddedBroker.Start(topics: new Dictionary<string, int> { ["moved"] = 1 });
+        var first = EmbeddedBroker.Start();
+        var firstProxy = BootstrapProxy.Open(0, first.BootstrapServers).ShouldNotBeNull();
+        var port = IPEndPoint.Parse(firstProxy.Address).Port;
+        var options = KafkaClientOptions.ForEmbeddedBroker(firstProxy.Address) with
+        {
+            Common = new Dictionary<string, string> { ["metadata.recovery.strategy"] = "none" },
+        };
+        using var lookup = new PositionLookup(options, "group");
+        using (first)
+        using (firstProxy)
+        {
+            await Waiting.UntilAsync(async () => await TryListAsync() is not null, () => Task.FromResult("the first brokers"));
+        }
+
+        using var proxy = BootstrapProxy.Open(port, moved.BootstrapServers).ShouldNotBeNull();
+
+        await Waiting.UntilAsync(async () => (await TryListAsync())?.ContainsKey("moved") == true, () => Task.FromResult("the moved brokers"));
+
+        async Task<IReadOnlyDictionary<string, int>?> TryListAsync()
+        {
+            try
+            {
+                return await lookup.PartitionCountsAsync();
+            }
+            catch (BrokerUnavailableException)
+            {
+                return null;
+            }
+        }
+    }
 
     /// <param name="starting">Called immediately before the lookups.</param>
     internal static async Task LookUpConcurrentlyAsync(Action<EmbeddedBroker> starting)
