@@ -112,7 +112,7 @@ public sealed class FaultTests(ReplicatedKafka kafka, PostgreSqlServer database,
             case Fault.CrashAfterSend or Fault.CrashAfterCommit:
                 await victim.EndAsync(Signal.Kill);
                 var commit = isExactlyOnce ? CrashPoint.TransactionAfterCommit : CrashPoint.CheckpointAfterCommit;
-                await cluster.CrashAsync(victim.Name, $"{(fault == Fault.CrashAfterSend ? CrashPoint.OutboxSent : commit)}:{random.Next(1, 30)}");
+                await CrashAsync(cluster, victim, others, $"{(fault == Fault.CrashAfterSend ? CrashPoint.OutboxSent : commit)}:{random.Next(1, 30)}");
                 cluster.StartNode(victim.Name);
                 break;
             case Fault.Freeze:
@@ -138,6 +138,23 @@ public sealed class FaultTests(ReplicatedKafka kafka, PostgreSqlServer database,
                 await StopDatabaseAsync(fault == Fault.DatabaseStop ? "fast" : "immediate", feed);
                 break;
         }
+    }
+
+    // Only one shard per source partition sends uploads. A successor without such a shard reaches the point only after the others have left.
+    private static async Task CrashAsync(Cluster cluster, Cluster.ClusterNode victim, List<Cluster.ClusterNode> others, string point)
+    {
+        var crash = cluster.CrashAsync(victim.Name, point);
+        var uploadsMax = cluster.Reader.CountOf(Cluster.Guidance) + 1_000;
+        await Wait.UntilAsync(() => crash.IsCompleted || cluster.Reader.CountOf(Cluster.Guidance) >= uploadsMax, Limit, cluster.State);
+        var leaving = crash.IsCompleted ? [] : others;
+        foreach (var node in leaving)
+        {
+            await cluster.StartedAsync(node);
+            await node.StopAsync();
+        }
+
+        await crash;
+        foreach (var node in leaving) cluster.StartNode(node.Name);
     }
 
     private async Task KillLeaderAsync(string topic, Cluster cluster)
