@@ -20,9 +20,6 @@ internal sealed record LimitOptions
     /// <summary>The kilobytes that a Kafka consumer may prefetch (librdkafka's queued.max.messages.kbytes).</summary>
     public int QueuedMaxMessagesKbytes { get; init; } = 65_536;
 
-    /// <summary>See <see cref="NodeOptions.WithoutEffect"/>.</summary>
-    public string WithoutEffect { get; init; } = "";
-
     /// <summary>The maximum number of stations that a shard keeps in memory. The others remain in the database.</summary>
     public int Entities { get; init; } = 10_000;
 
@@ -43,7 +40,6 @@ internal sealed record LimitOptions
             CallsInFlight = (int)(section.Find("callsInFlight")?.Integer(1, 1_000_000) ?? defaults.CallsInFlight),
             CallBytes = section.Find("callBytes")?.Integer(1, 1L << 40) ?? defaults.CallBytes,
             QueuedMaxMessagesKbytes = (int)(section.Find("queuedMaxMessagesKbytes")?.Integer(1, 2_097_151) ?? defaults.QueuedMaxMessagesKbytes),
-            WithoutEffect = section.Find("aheadBytes")?.Integer(1, 1L << 40) is null ? "" : "limits.aheadBytes",
             Entities = (int)(section.Find("entities")?.Integer(1, 100_000_000) ?? defaults.Entities),
             PassivateAfter = section.Find("passivateAfterSeconds")?.Integer(1, 31_536_000) is { } seconds
                 ? TimeSpan.FromSeconds(seconds)

@@ -23,17 +23,17 @@ internal sealed class LogCommand(CliContext context)
         string[] levels = ["debug", "info", "warning", "error", "critical"];
         level.CompletionSources.Add(levels);
         var station = new Option<string?>("--station") { Description = "Print only the lines about this station.", HelpName = "ID" };
-        var limit = new LimitOption("--lines", $"Number of existing lines to print, 1 to {LimitMax}. [default: {DefaultLimit}]");
+        var limit = new Option<int?>("--limit") { Description = $"Number of existing lines to print, 1 to {LimitMax}. [default: {DefaultLimit}]" };
         var follow = new Option<bool>("--follow", "-f") { Description = "Keep printing new lines until Ctrl-C." };
         var tail = new Command("tail", "Print the latest log lines of all nodes, merged by time. Each node keeps its last 2000 lines.")
         {
-            node, level, station, limit.Current, limit.Released, follow,
+            node, level, station, limit, follow,
         };
         var view = new ApiView(context, tail, isWatched: false);
         tail.SetAction((parse, cancellation) =>
         {
-            limit.Require(parse, LimitMax);
-            var most = limit.Read(parse) ?? DefaultLimit;
+            OptionRange.Require(limit.Name, parse.GetValue(limit), LimitMax);
+            var most = parse.GetValue(limit) ?? DefaultLimit;
             List<string> query = [];
             // Ignore case, because log lines show their level in upper case and users copy it from there.
             if (parse.GetValue(level) is { } lowest)

@@ -33,8 +33,10 @@ internal sealed class SuggestCommand
             + $"[default: {DefaultOcppTopic} for an OCPP log, {SessionFile.DefaultTopic} for sessions]",
         HelpName = "NAME",
     };
-    private readonly LimitOption limit = new(
-        "--last", $"Number of latest records to sample. [default: {DefaultLimit}, or 50000 rows of sessions]");
+    private readonly Option<int?> limit = new("--limit")
+    {
+        Description = $"Number of latest records to sample. [default: {DefaultLimit}, or 50000 rows of sessions]",
+    };
     private readonly Option<string?> write = new("--write")
     {
         Description = "Add the declaration to this pipeline file, and print only a summary. The file is created if it does not exist.",
@@ -51,7 +53,7 @@ internal sealed class SuggestCommand
     {
         var command = new Command("suggest", "Generate a topic declaration from sample records, and preview the windows of three stations.")
         {
-            source, topic, limit.Current, limit.Released, write, sites, encoding,
+            source, topic, limit, write, sites, encoding,
         };
         columns.AddTo(command);
         var kafka = new KafkaTargetOptions(command);
@@ -60,7 +62,7 @@ internal sealed class SuggestCommand
             + "[default: the file's timeZone, else detected from the records, else UTC]");
         command.SetAction(async (parse, cancellation) =>
         {
-            limit.Require(parse, int.MaxValue);
+            OptionRange.Require(limit.Name, parse.GetValue(limit), int.MaxValue);
             var given = parse.GetValue(source)!;
             var zone = TableOptions.ReadZone(parse);
             var target = parse.GetValue(write) is { } file ? new SuggestedPipeline(file) { ChargersFile = parse.GetValue(sites) } : null;
@@ -134,7 +136,7 @@ internal sealed class SuggestCommand
             + (parse.GetValue(topic) is null ? "" : $" --topic {CommandText.Quote(name)}") + string.Concat(options);
     }
 
-    private int SampleSize(ParseResult parse) => limit.Read(parse) ?? DefaultLimit;
+    private int SampleSize(ParseResult parse) => parse.GetValue(limit) ?? DefaultLimit;
 
     // A folder of another kind may have the name of a topic.
     private static bool IsFolderOfRecords(string path) =>
@@ -212,7 +214,7 @@ internal sealed class SuggestCommand
         var choices = columns.Read(parse);
         // The modules read the fields of a shipped topic as they are.
         if ((choices.AreSessions || !ShippedNames.Contains(settings.Topic ?? ""))
-            && rows.Find(choices, limit.Read(parse), settings.Error) is { } sessions)
+            && rows.Find(choices, parse.GetValue(limit), settings.Error) is { } sessions)
             return new Sampled(
                 pipeline, settings.Topic ?? SessionFile.DefaultTopic, sessions.Records, sessions.Zone) { Sessions = sessions };
         if (format != FileFormat.Json)

@@ -25,8 +25,10 @@ internal sealed class RecordsCommand
 
     private readonly Argument<string> topic = new(
         "TOPIC") { Description = "Kafka topic. It does not have to be declared in the pipeline." };
-    private readonly LimitOption limit = new(
-        "--last", $"Number of latest records to print. [default: {DefaultLimit}, or all with --since]");
+    private readonly Option<int?> limit = new("--limit")
+    {
+        Description = $"Number of latest records to print. [default: {DefaultLimit}, or all with --since]",
+    };
     private readonly Option<string?> station = new(
         "--station") { Description = "Print only the records of this station.", HelpName = "ID" };
     private readonly Option<string?> since = new("--since")
@@ -40,17 +42,17 @@ internal sealed class RecordsCommand
     {
         var command = new Command("records", "Print the latest records of a topic as JSON Lines, oldest first.")
         {
-            topic, limit.Current, limit.Released, station, since,
+            topic, limit, station, since,
         };
         var kafka = new KafkaTargetOptions(command);
         topic.CompletionSources.Add(_ => KafkaTargetOptions.Names(KafkaTarget.TopicNames));
         command.SetAction(async (parse, cancellation) =>
         {
-            limit.Require(parse, LimitMax);
+            OptionRange.Require(limit.Name, parse.GetValue(limit), LimitMax);
             using var found = await kafka.FindAsync(parse, "analytics-records", cancellation).ConfigureAwait(false);
             var sinceMs = TimeRangeOptions.Time(
                 since.Name, parse.GetValue(since), found.Pipeline.TimeZone, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
-            var most = limit.Read(parse) ?? (sinceMs is null ? DefaultLimit : (int?)null);
+            var most = parse.GetValue(limit) ?? (sinceMs is null ? DefaultLimit : (int?)null);
             return await WriteAsync(parse, found, most, sinceMs, cancellation).ConfigureAwait(false);
         });
         HelpWithExamples.AddTo(command, """

@@ -22,8 +22,10 @@ internal sealed class ResultsCommand
     private const int NamedMax = 5, ValueMax = 60, DefaultLimit = 10, LimitMax = 10_000;
 
     private readonly Argument<string> module = new("MODULE") { Description = "Module name in the pipeline." };
-    private readonly LimitOption limit =
-        new("--lines", $"Number of latest results to print. [default: {DefaultLimit}, or {LimitMax} with --since]");
+    private readonly Option<int?> limit = new("--limit")
+    {
+        Description = $"Number of latest results to print. [default: {DefaultLimit}, or {LimitMax} with --since]",
+    };
     private readonly TimeRangeOptions times = new("Print the results that were uploaded");
     private readonly Option<bool> recomputed =
         new("--recomputed") { Description = "Print the results that \"analytics recompute\" has published instead of the live results." };
@@ -36,13 +38,13 @@ internal sealed class ResultsCommand
     {
         var command = new Command("results", "Print the results that a module has uploaded to Kafka, newest first, and the stations for which it fails.")
         {
-            module, limit.Current, limit.Released, station, times.Since, times.Until, recomputed, follow, json,
+            module, limit, station, times.Since, times.Until, recomputed, follow, json,
         };
         var kafka = new KafkaTargetOptions(command);
         module.CompletionSources.Add(_ => KafkaTargetOptions.Names(pipeline => pipeline.Modules.Keys));
         command.SetAction(async (parse, cancellation) =>
         {
-            limit.Require(parse, LimitMax);
+            OptionRange.Require(limit.Name, parse.GetValue(limit), LimitMax);
             if (parse.GetValue(follow) && parse.GetValue(times.Until) is not null)
                 throw new BadArgumentsException(
                     "--follow cannot be combined with --until, because it prints new results without an end. Remove one of them.");
@@ -84,7 +86,7 @@ internal sealed class ResultsCommand
         var isRecomputed = parse.GetValue(recomputed);
         var asJson = parse.GetValue(json);
         var range = times.Read(parse, target.Pipeline.TimeZone, TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds());
-        var most = limit.Read(parse) ?? (range.SinceMs is null ? DefaultLimit : LimitMax);
+        var most = parse.GetValue(limit) ?? (range.SinceMs is null ? DefaultLimit : LimitMax);
         var repeats = new RepeatFilter();
         // The scan goes back in steps, so it can meet a repeat before its original. Null after the scan.
         HashSet<string>? scanned = [];
@@ -105,7 +107,7 @@ internal sealed class ResultsCommand
                 .ConfigureAwait(false);
         foreach (var upload in isFollowed ? Enumerable.Reverse(shown) : shown) await WriteAsync(upload).ConfigureAwait(false);
         await output.FlushAsync(cancellation).ConfigureAwait(false);
-        if (range.SinceMs is not null && limit.Read(parse) is null && shown is [.., var oldest] && (reader.HasOlder || newest.HasOlder))
+        if (range.SinceMs is not null && parse.GetValue(limit) is null && shown is [.., var oldest] && (reader.HasOlder || newest.HasOlder))
         {
             await error.WriteLineAsync($"The time range may have more results than one call prints. To see earlier ones, pass --until "
                 + $"{DateTimeOffset.FromUnixTimeMilliseconds(oldest.Place.TimeMs + 1):yyyy-MM-dd'T'HH:mm:ss.fff'Z'}.")

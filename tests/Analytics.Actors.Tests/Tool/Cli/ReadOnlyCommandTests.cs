@@ -145,19 +145,19 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
     [Fact]
     public async Task Log_tail_prints_and_filters_the_log_of_the_node()
     {
-        var run = await Look("log", "tail", "--lines", "1000");
+        var run = await Look("log", "tail", "--limit", "1000");
         run.Code.ShouldBe(0, run.Error);
         run.Output.ShouldMatch(@"\d\d\.\d\d\dZ  INFO      node-1        NodeStarted: Node node-1 of group live");
         run.Output.ShouldContain("DeadLetter: SCHEDULE-STATION-PARAM[1]");
         (await Look("log", "tail", "--level", "critical")).Output.Trim().ShouldBeEmpty();
-        run = await Look("log", "tail", "--level", "INFO", "--lines", "1000");
+        run = await Look("log", "tail", "--level", "INFO", "--limit", "1000");
         run.Output.ShouldContain("NodeStarted", customMessage: "as the lines themselves write it");
         (await Look("log", "tail", "--station", "nobody")).Output.Trim().ShouldBeEmpty();
-        (await Look("log", "tail", "--node", "node-1", "--lines", "3")).Lines.Count.ShouldBe(3);
+        (await Look("log", "tail", "--node", "node-1", "--limit", "3")).Lines.Count.ShouldBe(3);
         (await Look("log", "tail", "--node", "node-1", "--limit", "3")).Lines.Count.ShouldBe(3);
         run = await CommandRun.AtAsync(node, "log", "tail", "--node", "node-9");
         (run.Code, run.Output, run.Error).ShouldBe((2, "", "Node \"node-9\" was not found. Known nodes: node-1. Did you mean \"node-1\"?\n"));
-        var lines = (await Look("log", "tail", "--json", "--lines", "3")).Lines.Select(line => JsonNode.Parse(line)!).ToList();
+        var lines = (await Look("log", "tail", "--json", "--limit", "3")).Lines.Select(line => JsonNode.Parse(line)!).ToList();
         lines.Select(line => (long)line["number"]!).ShouldBeInOrder(SortDirection.Ascending);
         lines.Count.ShouldBe(3);
     }

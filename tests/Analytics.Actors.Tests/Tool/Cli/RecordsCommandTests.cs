@@ -66,7 +66,7 @@ public sealed class RecordsCommandTests : IClassFixture<BrokerFixture>, IDisposa
                 new RecordHeader("tenant", "北"u8.ToArray()), new RecordHeader("tenant", [0xFF]), new RecordHeader("none", null));
         }
 
-        var run = await RunAsync("records", topic, "--last", "100");
+        var run = await RunAsync("records", topic, "--limit", "100");
         run.Code.ShouldBe(0, run.Error);
         run.Error.ShouldBeEmpty();
         run.Lines.Count.ShouldBe(6);
@@ -125,8 +125,7 @@ public sealed class RecordsCommandTests : IClassFixture<BrokerFixture>, IDisposa
         Powers(await RunAsync("records", topic, "--station", "S7")).ShouldBe([7, 107, 207]);
         var limited = await RunAsync("records", topic, "--station", "S7", "--limit", "1");
         Powers(limited).ShouldBe([207]);
-        (await RunAsync("records", topic, "--station", "S7", "--last", "1")).Output.ShouldBe(limited.Output);
-        Powers(await RunAsync("records", topic, "--since", "2025-11-04T03:00:00Z", "--last", "2")).ShouldBe([298, 299]);
+        Powers(await RunAsync("records", topic, "--since", "2025-11-04T03:00:00Z", "--limit", "2")).ShouldBe([298, 299]);
         var run = await RunAsync("records", topic, "--since", "1h");
         (run.Code, run.Output, run.Error.StartsWith($"Topic {topic} has no records since ", StringComparison.Ordinal)).ShouldBe((0, "", true), run.Error);
         (await RunAsync("records", topic, "--station", "S777")).Error.ShouldContain($"None of the records of {topic} match the filter");
@@ -203,7 +202,7 @@ public sealed class RecordsCommandTests : IClassFixture<BrokerFixture>, IDisposa
         run.Error.ShouldContain("topic OTHR does not exist at 127.0.0.1:");
         run.Error.ShouldContain("did you mean \"OTHER\"?");
         (await RunAsync("records", topic, "--since", "yesterday")).Error.ShouldContain("--since yesterday: The value must be a timestamp such as");
-        (await RunAsync("records", topic, "--last", "0")).Error.ShouldContain("--last 0: The value must be between 1 and 100000");
+        (await RunAsync("records", topic, "--limit", "0")).Error.ShouldContain("--limit 0: The value must be between 1 and 100000");
     }
 
     private string Write(string name, string text)

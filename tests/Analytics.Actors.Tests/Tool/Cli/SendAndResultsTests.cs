@@ -208,7 +208,6 @@ public sealed class SendAndResultsTests : IClassFixture<BrokerFixture>, IDisposa
             """.ReplaceLineEndings("\n"));
         var limited = await RunAsync("results", "peak_power", "--limit", "1");
         limited.Lines.ShouldHaveSingleItem().ShouldContain("S5");
-        (await RunAsync("results", "peak_power", "--lines", "1")).Output.ShouldBe(limited.Output);
         (await RunAsync("results", "peak_power", "--station", "S4")).Lines.ShouldBe(
             ["2025-11-04 03:00:01Z  METERS:0:1: 1 of 4 stations, revision 2", "  S4  peakKw 5",
                 "2025-11-04 03:00:00Z  METERS:0:1: 2 of 4 stations; missing: S4"]);
@@ -233,10 +232,10 @@ public sealed class SendAndResultsTests : IClassFixture<BrokerFixture>, IDisposa
 
         (await HoursAsync()).ShouldBe(Enumerable.Range(80, 10).Reverse());
         (await HoursAsync("--since", "2025-11-04T05:00:00Z", "--until", "2025-11-05T03:00:00Z")).ShouldBe(Enumerable.Range(2, 22).Reverse());
-        (await HoursAsync("--until", "2025-11-05T03:00:00Z", "--lines", "2")).ShouldBe([23, 22]);
+        (await HoursAsync("--until", "2025-11-05T03:00:00Z", "--limit", "2")).ShouldBe([23, 22]);
         (await HoursAsync("--recomputed")).ShouldBe([90]);
         (await RunAsync("results", "peak_power", "--recomputed")).Lines[0].ShouldEndWith("METERS:0:90: 1 stations, version b2, recomputed");
-        (await RunAsync("results", "peak_power", "--lines", "1", "--json")).Output.ShouldContain("\"version\":\"a1\"");
+        (await RunAsync("results", "peak_power", "--limit", "1", "--json")).Output.ShouldContain("\"version\":\"a1\"");
         (await RunAsync("results", "peak_power", "--since", "1h")).Error.ShouldContain($"No results for peak_power in {output} since ");
         (await RunAsync("results", "peak_power", "--since", "1h", "--until", "2h")).Error.ShouldContain("must be earlier than --until");
         (await RunAsync("results", "peak_power", "--until", "yesterday")).Error.ShouldStartWith("--until yesterday: The value must be a timestamp");

@@ -99,7 +99,7 @@ public sealed class SessionFaultTests : IDisposable
     public async Task The_rows_before_the_sample_are_checked()
     {
         var output = await files.SuggestAsync(files.Write("t.csv", $"Session id,{Header}", "1,A,2024-01-01 08:00,2024-01-11 09:00,5",
-            "7,0,2024-01-02 08:00,2024-01-02 09:00,-1", "1,A,2024-01-12 08:00,2024-01-12 09:10,5", "2,A,2024-01-13 08:00,2024-01-13 09:20,6"), "--last", "2");
+            "7,0,2024-01-02 08:00,2024-01-02 09:00,-1", "1,A,2024-01-12 08:00,2024-01-12 09:10,5", "2,A,2024-01-13 08:00,2024-01-13 09:20,6"), "--limit", "2");
         output.ShouldContain("\"Session id\" is not used as the id of a session, because it is missing or reused in line 4");
         output.ShouldContain("Rows that are equal in all columns count once.");
         output.ShouldContain("with a negative energy: 1, with -1 kWh, first in line 3");

@@ -154,7 +154,7 @@ public sealed class ChargerIdTests : IDisposable
     [Fact]
     public async Task The_advice_for_a_log_considers_more_than_its_latest_frames()
     {
-        var run = await CommandRun.RunAsync("config", "suggest", files.Write("l", Lines(Steve)), "--last", "1");
+        var run = await CommandRun.RunAsync("config", "suggest", files.Write("l", Lines(Steve)), "--limit", "1");
         run.Code.ShouldBe(0, run.Error);
         run.Output.ShouldNotContain("gets no");
     }
