@@ -187,15 +187,6 @@ def _dispatch(burst: List[Tuple[int, int, bytes]], runner: Union[Threads, Corout
             runner.recall()
 
 
-def __getattr__(name: str) -> Any:
-    """Provide the names of earlier releases."""
-    from . import worker_compat
-
-    if name not in worker_compat.__all__:
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return getattr(worker_compat, name)
-
-
 def main() -> None:
     # The arguments are the module's name and, for a debugger, the descriptors of its input and its output.
     terminal = [int(descriptor) for descriptor in sys.argv[2:]]
