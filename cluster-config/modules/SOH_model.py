@@ -53,18 +53,11 @@ class Settings:
     gunStates: Dict[str, str] = field(default_factory=dict)
 
 
-def health(
-    station_id: str, module_input: Dict[str, Any], settings: Settings = Settings(), state: Optional[State] = None
-) -> Union[Dict[str, Any], NoResult]:
-    """The health of one station: see the module's description.
-
-    While the state is empty, the history comes from ``sohMemory`` in the module's previous result, where earlier releases stored it.
-    Code that calls this function without a state gets the history back in that field.
-    """
-    memory = state or module_input.get("sohMemory") or {"until": "", "peaks": {}, "errors": {}}
+def health(station_id: str, module_input: Dict[str, Any], state: State, settings: Settings = Settings()) -> Union[Dict[str, Any], NoResult]:
+    """The health of one station: see the module's description."""
+    memory = state or {"until": "", "peaks": {}, "errors": {}}
     until, peaks = memory["until"], memory["peaks"]
-    # The result of reliability also has a field guns, whose entries have no health.
-    previous = [gun for gun in (state or module_input).get("guns") or [] if "health" in gun and not gun.get("down")]
+    previous = state.get("guns", [])
     worn = {gun["gunNo"] for gun in previous if gun["health"] is not None and gun["health"] < 1}
     now, spans = _spans(hourly(module_input), until)
     # Only the trigger on reliability gets this handling, so that other pipelines keep their results.
@@ -86,11 +79,8 @@ def health(
         guns = [_gun(gun, peaks, parts, settings) for gun in numbers]
     hosts = _hosts(module_input, memory["errors"], now, settings)
     result = _with_outages(guns, hosts, module_input, settings)
-    if state is None:
-        result["sohMemory"] = {"until": now, "peaks": peaks, "errors": memory["errors"]}
-    else:
-        state.update(until=now, peaks=_fit(peaks), errors=memory["errors"], guns=guns)
-    if not result["guns"] and not hosts and state is not None:
+    state.update(until=now, peaks=_fit(peaks), errors=memory["errors"], guns=guns)
+    if not result["guns"] and not hosts:
         return NoResult("the input has no guns and no hosts")
     if all(gun["health"] is None for gun in [*guns, *result["guns"]]):
         result["error"] = f"no gun can be rated yet; a rating requires charging in {NEEDED} periods of {SPAN_HOURS} hours"

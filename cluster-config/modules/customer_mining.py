@@ -55,26 +55,13 @@ class Settings:
     daysNeeded: float = 14.0
 
 
-def mine(
-    station_id: str, module_input: Dict[str, Any], settings: Settings = Settings(), state: Optional[State] = None
-) -> Union[Dict[str, Any], NoResult]:
-    """The kinds of one station: see the module's description.
-
-    While the state is empty, the table comes from ``miningMemory`` in the module's previous result, where earlier releases stored it.
-    Code that calls this function without a state gets the table back in that field.
-    """
-    source = state or module_input
-    memory = source.get("miningMemory") or {"orders": {}, "table": {}, "centres": []}
-    previous = {name: source[name] for name in ("kinds", "forecast") if name in source}
-    before = json.dumps(memory) if state is None else ""
+def mine(station_id: str, module_input: Dict[str, Any], state: State, settings: Settings = Settings()) -> Union[Dict[str, Any], NoResult]:
+    """The kinds of one station: see the module's description."""
+    memory = state.get("miningMemory") or {"orders": {}, "table": {}, "centres": []}
+    previous = {name: state[name] for name in ("kinds", "forecast") if name in state}
     is_ocpp = any("charger" in order for order in module_input.get("car_order") or [])
     update = _update_each if is_ocpp or "_window" in module_input else _update
     result = update(memory, previous, module_input, settings)
-    if state is None:
-        # Only a result can carry the table back to such a caller.
-        if isinstance(result, NoResult) and json.dumps(memory) != before:
-            return {"error": result.reason, "miningMemory": memory}
-        return result and {**result, "miningMemory": memory}
     if "to" in memory:
         latest = previous if isinstance(result, NoResult) else result
         state.clear()

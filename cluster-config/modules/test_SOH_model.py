@@ -21,8 +21,8 @@ def cars(seed: int = 1) -> Callable[[int, int], float]:
     return lambda gun, day: chance.choice([60, 60, 60, chance.uniform(15, 58)])
 
 
-def live(days: int, power: Callable[[int, int], float], errors: Optional[Callable[[int], List[str]]] = None, upgrade: int = 0) -> List[Dict[str, Any]]:
-    """Call the module once a day with the hours of 7 days. Before the day ``upgrade``, the history is in the results, as in earlier releases."""
+def live(days: int, power: Callable[[int, int], float], errors: Optional[Callable[[int], List[str]]] = None) -> List[Dict[str, Any]]:
+    """Call the module once a day with the hours of 7 days."""
     state: Dict[str, Any] = {}
     results: List[Dict[str, Any]] = []
     rows = [[power(gun, hour // 24) if hour % 3 == 0 else 0 for gun in range(len(GUNS))] for hour in range(days * 24)]
@@ -30,11 +30,9 @@ def live(days: int, power: Callable[[int, int], float], errors: Optional[Callabl
     for day in range(days):
         seen = slice(max(0, day * 24 - 144), day * 24 + 24)
         module_input = {"gunNo": GUNS, "sendTime": times[seen], "outputPowerPerGunMax": rows[seen], "hostCode": ["H1"]}
-        if 0 < day <= upgrade:
-            module_input.update(results[-1])
         if errors:
             module_input["dcError"] = errors(day)
-        results.append(json.loads(json.dumps(health("S1", module_input) if day < upgrade else call(health, "S1", module_input, state))))
+        results.append(json.loads(json.dumps(call(health, "S1", module_input, state))))
     return results
 
 
@@ -48,23 +46,12 @@ class SohModelTest(unittest.TestCase):
         self.assertAlmostEqual(0.8, results[-1]["guns"][1]["health"], delta=0.02)
         self.assertIn("the peak power has dropped from 60 kW to 48 kW", results[-1]["guns"][1]["reason"])
 
-    def test_the_history_in_an_earlier_result_is_taken_over(self) -> None:
-        def run(upgrade: int) -> List[Dict[str, Any]]:
-            usual = cars()
-            return live(40, lambda gun, day: min(usual(gun, day), 48 if gun == 1 and day >= 20 else 60), lambda day: [f"E{day % 2}"], upgrade)
-
-        upgraded = run(30)
-        self.assertIn("sohMemory", upgraded[29])
-        self.assertEqual(run(0)[30:], upgraded[30:])
-        self.assertEqual({"guns", "hosts"}, set(upgraded[30]))
-
     def test_the_history_of_a_very_large_station_fits_into_the_state(self) -> None:
         chance = random.Random(1)
         for count in (62, 187, 400):
             guns = [f"{gun:03}" for gun in range(count)]
-            memory = {"until": "", "errors": {}, "peaks": {gun: [chance.uniform(119, 120) for _ in range(160)] for gun in guns}}
-            state: Dict[str, Any] = {}
-            result = call(health, "S1", {"gunNo": guns, "sohMemory": memory}, state)
+            state = {"until": "", "errors": {}, "peaks": {gun: [chance.uniform(119, 120) for _ in range(160)] for gun in guns}}
+            result = call(health, "S1", {"gunNo": guns}, state)
             self.assertEqual({1}, {gun["health"] for gun in result["guns"]})
             self.assertLess(len(json.dumps(state, separators=(",", ":"))), 256 * 1024)
 
@@ -85,8 +72,7 @@ class SohModelTest(unittest.TestCase):
         self.assertEqual(NoResult("the input has no guns and no hosts"), call(health, "S1", {}, {}))
 
     def test_a_gun_that_is_down_is_not_healthy_and_gets_its_rating_back(self) -> None:
-        state: Dict[str, Any] = {}
-        call(health, "S1", {"gunNo": ["1", "2"], "sohMemory": {"until": "", "errors": {}, "peaks": {"1": [60] * 50, "2": [60] * 50}}}, state)
+        state: Dict[str, Any] = {"until": "", "errors": {}, "peaks": {"1": [60] * 50, "2": [60] * 50}}
 
         def rate(*timelines: List[str]) -> Dict[str, Any]:
             guns = [{"gunNo": str(index + 1), "charger": "CP1", "intervals": [{"start": "T", "state": name} for name in names]}
@@ -109,8 +95,8 @@ class SohModelTest(unittest.TestCase):
         memory = {"until": "", "errors": {}, "peaks": {"2": [60] * 50, "1": [60] * 50}}
 
         def rate(*statuses: Any) -> List[Optional[float]]:
-            module_input = {"gunNo": ["2", "1"], "sohMemory": memory, "hostCode": [["H1", "H1"]], "status": [list(statuses)]}
-            result = health("S1", module_input, Settings(gunStates={"255": "faulted"}))
+            module_input = {"gunNo": ["2", "1"], "hostCode": [["H1", "H1"]], "status": [list(statuses)]}
+            result = health("S1", module_input, dict(memory), Settings(gunStates={"255": "faulted"}))
             self.assertEqual(["H1"], [host["hostCode"] for host in result["hosts"]])
             return [gun["health"] for gun in result["guns"]]
 
@@ -127,7 +113,7 @@ class SohModelTest(unittest.TestCase):
 
     def test_one_value_is_as_good_as_a_list(self) -> None:
         row = {"gunNo": ["01"], "sendTime": [str(START)], "outputPowerPerGunMax": [[5]]}
-        host = health("S1", {**row, "hostCode": "H1", "hostError": 7, "acError": None})["hosts"][0]
+        host = health("S1", {**row, "hostCode": "H1", "hostError": 7, "acError": None}, {})["hosts"][0]
         self.assertEqual(("H1", "new errors in the last 7 days: 1, expected: 0.5"), (host["hostCode"], host["reason"]))
 
     def test_without_records_of_errors_nothing_is_said_of_hosts(self) -> None:

@@ -88,17 +88,6 @@ class CustomerMiningTest(unittest.TestCase):
         live(crowd[:3000], crowd[3000:], state=state)
         self.assertLess(len(json.dumps(state)), 45_000)
 
-    def test_the_table_in_an_earlier_result_is_taken_over_even_by_a_call_without_a_result(self) -> None:
-        history = days(0, 60, 1)
-        earlier: Dict[str, Any] = {}
-        for orders in history[:40]:
-            earlier = json.loads(json.dumps(mine("S1", {"car_order": orders, **earlier}, Settings(kinds=2))))
-        state: Dict[str, Any] = {}
-        self.assertIsInstance(call(mine, "S1", {"car_order": [], **earlier}, state), NoResult)
-        result = live(*history[40:], state=state)
-        self.assertEqual(live(*history), result)
-        self.assertEqual({"kinds", "forecast"}, set(result))
-
 
 if __name__ == "__main__":
     unittest.main()

@@ -51,14 +51,18 @@ def station(rows: List[Row], minutes: int = 60, extra: int = 0) -> Dict[str, Any
     }
 
 
+def result_of(module: Any, module_input: Dict[str, Any]) -> Any:
+    return module("S1", module_input, {}) if module is health else module("S1", module_input)
+
+
 class PeriodTest(unittest.TestCase):
     def test_results_equal_those_of_the_hourly_form(self) -> None:
         for module in MODULES:
-            expected = module("S1", station(loads()))
+            expected = result_of(module, station(loads()))
             self.assertIsInstance(expected, dict)
             for minutes, extra in ((30, 0), (30, 1), (20, 2), (15, 3), (5, 7)):
                 with self.subTest(module=module.__name__, minutes=minutes, extra=extra):
-                    self.assertEqual(expected, module("S1", station(loads(), minutes, extra)))
+                    self.assertEqual(expected, result_of(module, station(loads(), minutes, extra)))
 
     def test_missing_hours_are_not_counted_as_zero_load(self) -> None:
         silent: List[Row] = [[None, None]] * (HOURS - 3)
