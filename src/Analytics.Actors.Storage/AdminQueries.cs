@@ -71,7 +71,7 @@ internal static class AdminQueries
         foreach (var (run, next) in Renewals.EndsOf(before, shards.Select(shard => (shard.Shard, shard.State))))
             insert.Add(run.Store, run.Shard.Value, run.Topic, run.Partition, next);
         session.Add(
-            "UPDATE shard SET epoch = $1, patch_epoch = NULL, call_epoch = NULL", Renewals.EpochAbove(shards.Max(shard => shard.Epoch), DateTimeOffset.UtcNow));
+            "UPDATE shard SET epoch = $1", Renewals.EpochAbove(shards.Max(shard => shard.Epoch), DateTimeOffset.UtcNow));
         session.Add("UPDATE store SET store_id = $1", after);
         // A backup has the rows of the nodes that were running, which would count as crashed.
         if (!force) session.Add($"UPDATE cluster_node SET state = {(int)NodeState.Left} WHERE state <> {(int)NodeState.Down}");

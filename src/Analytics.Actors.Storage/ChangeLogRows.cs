@@ -14,12 +14,8 @@ namespace Analytics.Actors.Storage;
 /// the log is empty.</remarks>
 internal static class ChangeLogRows
 {
-    /// <summary>
-    /// Returns the assignments that raise a shard's epoch by a SQL expression. Constraints require all of them. An earlier release omits some, so it
-    /// cannot take over a shard whose log, patches or call rows it would ignore.
-    /// </summary>
-    public static string RaiseEpoch(string step) =>
-        $"epoch = epoch + {step}, log_epoch = log_epoch + {step}, patch_epoch = patch_epoch + {step}, call_epoch = call_epoch + {step}";
+    /// <summary>Returns the assignments that raise a shard's epoch by a SQL expression. A constraint requires both.</summary>
+    public static string RaiseEpoch(string step) => $"epoch = epoch + {step}, log_epoch = log_epoch + {step}";
 
     /// <summary>
     /// Queues the queries for a shard's log, which need a snapshot or the lock on the shard's row. After they have been sent, the returned function

@@ -106,7 +106,7 @@ internal static class CheckpointWriter
         List<ShardId> passed = [];
         var fence = session.QueryEach(
             $"""
-            UPDATE shard SET checkpoint = $3, state = coalesce($6, state), log_epoch = CASE WHEN $6 IS NULL THEN epoch END, released = $7, call_epoch = epoch
+            UPDATE shard SET checkpoint = $3, state = coalesce($6, state), log_epoch = CASE WHEN $6 IS NULL THEN epoch END, released = $7
             WHERE {IsOwner} AND rules <= $8 RETURNING shard
             """,
             row => row.Shard(0), passed);

@@ -333,11 +333,11 @@ internal static class Migrations
         },
         new(14, "patches",
             // Lets the table entity hold patches, which only change logs bring there. The constraint keeps an earlier release from taking over a shard
-            // that has written a patch. Any later migration that raises the epochs must therefore raise patch_epoch too.
+            // that has written a patch.
             Sql: "ALTER TABLE shard ADD COLUMN patch_epoch Long CONSTRAINT upgrade_this_node_to_read_patches CHECK (patch_epoch = epoch);"),
         new(15, "call rows",
             // Lets the table entity hold the inputs of pending calls, and the outbox groups of outcomes (BatchOutcome.others). The constraint keeps an
-            // earlier release from taking over a shard after its next checkpoint. Any later migration that raises the epochs must raise call_epoch too.
+            // earlier release from taking over a shard after its next checkpoint.
             Sql: "ALTER TABLE shard ADD COLUMN call_epoch Long CONSTRAINT upgrade_this_node_to_read_call_rows CHECK (call_epoch = epoch);"),
         new(16, "deployments",
             // A deployment applies to its configuration version and to all later ones, up to the next deployment. An empty archive stands for
@@ -432,6 +432,15 @@ internal static class Migrations
         {
             RewritePipeline = StoredPipelines.StateFormerDefaults,
         },
+        new(22, "unused epochs",
+            // Removes the constraints of both columns, which SQLite can drop only with their column. The columns return, because the statements of
+            // release 0.10 name them during a rolling upgrade.
+            Sql: """
+                ALTER TABLE shard DROP COLUMN patch_epoch;
+                ALTER TABLE shard DROP COLUMN call_epoch;
+                ALTER TABLE shard ADD COLUMN patch_epoch Long;
+                ALTER TABLE shard ADD COLUMN call_epoch Long;
+                """),
     ];
 
     /// <summary>The first schema version that records previous store ids.</summary>

@@ -39,7 +39,6 @@ internal sealed class PatchWriter
     {
         Dictionary<(ShardId, EntityKind, string), EntityState> bases = new(found.Count);
         foreach (var (shard, entity) in found) bases[(shard, entity.Kind, entity.Key)] = entity;
-        ISqlRows? mark = null;
         for (var index = 0; index < writes.Length; index++)
         {
             if (outcomes[index] != CheckpointOutcome.Committed || !hasCandidates[index]) continue;
@@ -47,7 +46,6 @@ internal sealed class PatchWriter
             List<EntityState> rows = [.. session.LastPerKey(checkpoint.Entities, entity => (entity.Kind, entity.Key)).Select(RowOf)];
             if (!rows.Exists(row => PatchRows.IsPatch(row.Kind))) continue;
             writes[index] = writes[index] with { Checkpoint = checkpoint with { Entities = rows } };
-            (mark ??= session.Each("UPDATE shard SET patch_epoch = epoch WHERE shard = $1 AND patch_epoch IS NULL")).Add(checkpoint.Shard.Value);
 
             EntityState RowOf(EntityState entity) => !PatchRows.IsCandidate(entity) ? entity : PatchRows.Choose(
                 entity, (log!.Changes.Find(entity.Kind, entity.Key) ?? bases.GetValueOrDefault((checkpoint.Shard, entity.Kind, entity.Key)))?.State);

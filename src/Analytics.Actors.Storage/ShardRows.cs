@@ -53,7 +53,7 @@ internal sealed class ShardRows(StoreSession session) : IShardRows
         var upsert = session.Each("""
             INSERT INTO shard (shard, epoch, checkpoint, owner, released, rules, state) VALUES ($1, $2, $3, '', $4, $5, $6)
             ON CONFLICT (shard) DO UPDATE SET epoch = excluded.epoch, checkpoint = excluded.checkpoint, owner = '', released = excluded.released,
-                rules = excluded.rules, state = excluded.state, patch_epoch = NULL, call_epoch = NULL
+                rules = excluded.rules, state = excluded.state
             """);
         foreach (var shard in shards.Shards)
             upsert.Add(shard.Shard.Value, shard.Epoch.Value, shard.CheckpointNumber, shard.ReleasedGracefully, shard.Rules, shard.State);

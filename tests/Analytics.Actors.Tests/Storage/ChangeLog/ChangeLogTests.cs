@@ -17,10 +17,9 @@ namespace Analytics.Actors.Tests.Storage.ChangeLog;
 [Trait("Tier", "Component")]
 public sealed class ChangeLogTests(PostgreSqlServer server) : IClassFixture<PostgreSqlServer>, IAsyncLifetime
 {
-    // The statements with which the releases before the change log, and those before patches, take over a shard.
-    private const string TakeoverWithoutPatches = "UPDATE shard SET epoch = epoch + 1, log_epoch = log_epoch + 1 WHERE shard = 0 RETURNING epoch";
-    private const string EarlierTakeover =
-        "UPDATE shard SET epoch = epoch + 1, call_epoch = call_epoch + 1, owner = 'old', released = false WHERE shard = 0 RETURNING epoch";
+    private const string TakeoverOfPreviousRelease =
+        "UPDATE shard SET epoch = epoch + 1, log_epoch = log_epoch + 1, patch_epoch = patch_epoch + 1, call_epoch = call_epoch + 1 WHERE shard = 0";
+
     private const int Shards = 2;
 
     private static readonly ShardId Zero = new(0);
@@ -163,26 +162,13 @@ public sealed class ChangeLogTests(PostgreSqlServer server) : IClassFixture<Post
     }
 
     [Fact]
-    public async Task A_checkpoint_keeps_a_release_without_call_rows_from_taking_over()
-    {
-        const string TakeoverOfSchema14 =
-            "UPDATE shard SET epoch = epoch + 1, log_epoch = log_epoch + 1, patch_epoch = patch_epoch + 1 WHERE shard = 0 RETURNING epoch";
-        var store = await OpenAsync();
-        await RunAsync(TakeoverOfSchema14);
-        await store.CommitAsync([Station((await store.TakeOverAsync(Zero, "new", default)).Epoch, 1)], default);
-        await store.TakeOverAsync(Zero, "other", default);
-        (await Should.ThrowAsync<StoreUnavailableException>(() => RunAsync(TakeoverOfSchema14))).Message.ShouldContain("upgrade_this_node_to_read_call_rows");
-    }
-
-    [Fact]
-    public async Task The_previous_release_cannot_take_over_a_shard_until_its_log_is_compacted()
+    public async Task The_previous_release_and_this_one_take_a_shard_over_from_each_other()
     {
         var store = await OpenAsync();
-        await store.CommitAsync([Station((await store.TakeOverAsync(Zero, "new", default)).Epoch, 1)], default);
-        (await store.FenceNodeAsync("new", "operator", default)).ShouldBe([Zero]);
-        (await Should.ThrowAsync<StoreUnavailableException>(() => RunAsync(EarlierTakeover))).Message.ShouldContain("upgrade_this_node");
-        await store.CommitAsync([Station((await store.TakeOverAsync(Zero, "new", default)).Epoch, 2) with { Release = true }], default);
-        await RunAsync(EarlierTakeover);
+        await RunAsync("UPDATE shard SET patch_epoch = epoch, call_epoch = epoch RETURNING epoch");
+        var epoch = (await store.TakeOverAsync(Zero, "new", default)).Epoch;
+        (await store.CommitAsync([Station(epoch, 1)], default)).ShouldBe([CheckpointOutcome.Committed]);
+        (await RunAsync($"{TakeoverOfPreviousRelease} RETURNING epoch")).ShouldBe(epoch.Value + 1);
     }
 
     [Fact]
@@ -264,11 +250,10 @@ public sealed class ChangeLogTests(PostgreSqlServer server) : IClassFixture<Post
     }
 
     [Fact]
-    public async Task The_previous_release_cannot_take_over_a_shard_with_patches()
+    public async Task A_renewal_keeps_the_patches()
     {
         var (store, _) = await OpenWithPatchAsync(EntityKind.Window);
         (await store.FenceNodeAsync("node", "operator", default)).ShouldBe([Zero]);
-        (await Should.ThrowAsync<StoreUnavailableException>(() => RunAsync(TakeoverWithoutPatches))).Message.ShouldContain("upgrade_this_node");
         await store.RenewAsync(force: true, default);
         (await (await OpenAsync()).TakeOverWholeAsync(Zero, "next", default)).Entities.Single().State.ShouldBe(LargeWindow(2));
     }
