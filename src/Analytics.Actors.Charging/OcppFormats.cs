@@ -11,12 +11,10 @@ internal static class OcppFormats
 {
     public const string Key = "format", PatternKey = "chargerPattern", Log = "log";
 
-    // A transform is part of the routing rules. After a change of its text, the format would differ from the same transform in a
-    // user's pipeline.
     private static readonly (string Name, string Transform)[] Transforms =
     [
         ("citrineos", "let $context = value.context || value._context, $payload = not_null(value.payload, value._payload) in "
-            + "{charger: $context.stationId, frame: (value.state || value._state) == `1` "
+            + "{charger: not_null($context.stationId, $context.ocppConnectionName), frame: (value.state || value._state) == `1` "
             + "&& [`2`, $context.correlationId, value.action || value._action, $payload] || [`3`, $context.correlationId, $payload]}"),
         ("maeve", "{charger: split(key, '/')[-1], frame: value.type == `2` "
             + "&& [`2`, value.id, value.action, value.request] || [value.type, value.id, value.response]}"),
@@ -38,11 +36,6 @@ internal static class OcppFormats
         section.AddDefaults(JsonElement.Parse($$"""{ "transform": "{{Transforms[known].Transform}}" }"""));
         return null;
     }
-
-    /// <summary>After version 1.8, CitrineOS has renamed the charger id. The declared text stays, because stores have it as a routing rule.</summary>
-    public static string CurrentTransformOf(string declared) => Transforms.Contains(("citrineos", declared))
-        ? declared.Replace("$context.stationId", "not_null($context.stationId, $context.ocppConnectionName)", StringComparison.Ordinal)
-        : declared;
 
     private static ChargerPattern? ReadPattern(ConfigurationValue? value)
     {

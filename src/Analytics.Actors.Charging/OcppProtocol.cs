@@ -46,8 +46,6 @@ internal sealed class OcppProtocol : IObservingProtocol
 
     public EntryFormat? ReadFormat(ConfigurationObject section) => OcppFormats.Read(section);
 
-    public string CurrentTransformOf(string declared) => OcppFormats.CurrentTransformOf(declared);
-
     public string? ReadFleet(ConfigurationObject root, IEnumerable<TopicConfiguration> topics, LocalClock timeZone, IdCase idCase) =>
         FleetSection.Read(root, topics, timeZone, idCase);
 

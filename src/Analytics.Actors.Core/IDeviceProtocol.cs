@@ -32,9 +32,6 @@ internal interface IDeviceProtocol
     /// <summary>Reads the <see cref="FormatKeys"/>. For a format that is a transform, adds that to the section and returns null.</summary>
     public EntryFormat? ReadFormat(ConfigurationObject section);
 
-    /// <summary>Returns the expression to run for a declared transform. It differs only for a format whose backend has changed.</summary>
-    public string CurrentTransformOf(string declared);
-
     /// <summary>Reads the section <c>fleet</c>. Returns its validated tables as JSON, or null without the section.</summary>
     public string? ReadFleet(ConfigurationObject root, IEnumerable<TopicConfiguration> topics, LocalClock timeZone, IdCase idCase);
 

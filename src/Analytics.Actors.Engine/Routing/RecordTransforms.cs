@@ -24,7 +24,7 @@ internal sealed class RecordTransforms(IReadOnlyList<TopicConfiguration> readers
     private const int SmallValueBytes = (int)(MemoryBudget.StepBytes / BufferFactor);
 
     private readonly Transform?[] transforms =
-        [.. readers.Select(reader => reader.Transform is { } text ? new Transform(reader.Protocol.CurrentTransformOf(text), memory) : null)];
+        [.. readers.Select(reader => reader.Transform is { } text ? new Transform(text, memory) : null)];
     private readonly int unwrappedBytesMax = Math.Min(recordBytesMax, Transform.ExpandedBytesMax);
 
     private readonly bool readsAttributes = readers.Any(reader => reader.Transform?.Contains("attributes", StringComparison.Ordinal) == true);

@@ -18,7 +18,7 @@ internal static class RoutingRules
         {
             var envelope = string.Join(
                 " or ", topic.Envelope.Select(form => form.Member is null ? form.Kind.ToString() : $"{form.Kind} {form.Member}"));
-            // Without unwrapping, the text must match the text that earlier releases pinned in their stores.
+            // Without unwrapping, the text must match the text that a store without configuration versions has pinned.
             var unwrap = topic.Unwrap.Count == 0 ? "" : $"; unwrap {string.Join(", ", topic.Unwrap.Select(Wrappings.NameOf))}";
             var idCase = topic.IdCase == IdCase.Sensitive ? "" : $"; ids {topic.IdCase}";
             var zeroId = topic.AllowsZeroId ? "; id 0 allowed" : "";

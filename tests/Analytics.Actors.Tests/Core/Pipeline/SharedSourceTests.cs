@@ -12,12 +12,12 @@ public sealed class SharedSourceTests
 {
     private const string Frame = """[2,"m1","Heartbeat",{}]""";
 
-    // The transforms are those of the manual of release 0.5.
     [Theory]
     [InlineData(""" "unwrap": "text", "transform": "{charger: key, frame: value}", "start": "earliest", "keyed": true """, null)]
     [InlineData(""" "transform": "{charger: value.chargePointId, frame: value.message}" """, "aws")]
     [InlineData(""" "transform": "let $context = value.context || value._context, $payload = not_null(value.payload, value._payload) in """
-        + """{charger: $context.stationId, frame: (value.state || value._state) == `1` && [`2`, $context.correlationId, value.action || """
+        + """{charger: not_null($context.stationId, $context.ocppConnectionName), """
+        + """frame: (value.state || value._state) == `1` && [`2`, $context.correlationId, value.action || """
         + """value._action, $payload] || [`3`, $context.correlationId, $payload]}" """, "citrineos")]
     [InlineData(""" "transform": "{charger: split(key, '/')[-1], frame: value.type == `2` && [`2`, value.id, value.action, value.request] || """
         + """[value.type, value.id, value.response]}" """, "maeve")]
