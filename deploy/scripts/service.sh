@@ -121,8 +121,7 @@ install_files() { # installs the systemd units and the JSON Schemas of the insta
 
 schema() { # prints the store's schema version, or nothing if no store exists yet. Fails if the program cannot open the store.
   local said
-  # The second text is the message of earlier releases.
-  said=$(store show --json 2>&1) || [[ $said == *"No store was found"* || $said == *"holds no store"* ]] || fail "$said"
+  said=$(store show --json 2>&1) || [[ $said == *"No store was found"* ]] || fail "$said"
   sed -n 's/.*"schema_version": \([0-9]*\).*/\1/p' <<<"$said"
 }
 

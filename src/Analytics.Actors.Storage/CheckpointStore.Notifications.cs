@@ -1,6 +1,6 @@
 namespace Analytics.Actors.Storage;
 
-// What each notification target has been notified of. It is stored among the named rules, where earlier releases ignore it.
+// What each notification target has been notified of. It is stored among the named rules, where the nodes of release 0.10 read and write it too.
 partial class CheckpointStore
 {
     private const string NotifiedPrefix = "notified ";

@@ -79,7 +79,7 @@ internal sealed record NodeEntry(
     public NodeReport Report { get; init; } = NodeReport.None;
 }
 
-/// <summary>What a node reports about its machine and its attempt to join. Releases before 0.10 report nothing.</summary>
+/// <summary>What a node reports about its machine and its attempt to join.</summary>
 /// <param name="Machine">The IP address from which the node reaches the store. It distinguishes a machine from its clone.</param>
 /// <param name="Problem">Why the node stays out of the cluster, with the remedy; empty if nothing keeps it out.</param>
 /// <param name="MayJoin">True if the node has reached all members, and other joining nodes must reach it too.</param>

@@ -84,7 +84,7 @@ internal sealed class ShardMessages(
         if (entries.Count + acks.Count > 0 || asks) Send(asks, nowMs, effects);
     }
 
-    public ShardMessage NewMessage(int to) => new() { StoreId = settings.StoreId, From = shard, To = to, ReportsProgress = true };
+    public ShardMessage NewMessage(int to) => new() { StoreId = settings.StoreId, From = shard, To = to };
 
     public InboundChannel ChannelFrom(int from, string name) => receiver.ChannelOf(from, name);
 

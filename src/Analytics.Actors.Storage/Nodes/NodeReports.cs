@@ -4,8 +4,7 @@ using Analytics.Actors.Engine.Cluster;
 namespace Analytics.Actors.Storage.Nodes;
 
 /// <summary>
-/// Stores the parts of a node's row that release 0.9 lacks. They are in the table <c>routing_rule</c>, where that release ignores them. New columns
-/// would keep its nodes from starting during a rolling upgrade.
+/// Stores a node's report and its rival. They are in the table <c>routing_rule</c>, where the nodes of release 0.10 read and write them too.
 /// </summary>
 internal static class NodeReports
 {
@@ -32,7 +31,7 @@ internal static class NodeReports
     public static void Delete(StoreSession session, string node) =>
         session.Add("DELETE FROM routing_rule WHERE name IN ($1, $2)", ReportPrefix + node, RivalPrefix + node);
 
-    /// <param name="nodeSession">The session of the row. A node of release 0.9 leaves the report of its predecessor in place.</param>
+    /// <param name="nodeSession">The session of the row. The report of another session is ignored.</param>
     public static NodeReport Parse(string text, string nodeSession)
     {
         if (text.Length == 0 || JsonNode.Parse(text) is not JsonObject report || (string?)report["session"] != nodeSession) return NodeReport.None;

@@ -11,15 +11,12 @@ export const gunName = gun => `Connector ${gun}`;
 // The value is rounded down, so that an uptime just below a target is not shown as the target.
 export const percentText = share => `${(Math.floor(share * 10000 + 1e-9) / 100).toFixed(2)} %`;
 
-// The adjusted uptime decides the target. A node of release 0.6 reports none.
-export const decidingUptime = figures => figures.adjusted_uptime === undefined ? figures.uptime : figures.adjusted_uptime;
-
 const shareText = share => share == null ? "–" : percentText(share);
-export const isAdjusted = figures => decidingUptime(figures) != null && shareText(decidingUptime(figures)) !== shareText(figures.uptime);
+export const isAdjusted = figures => figures.adjusted_uptime != null && shareText(figures.adjusted_uptime) !== shareText(figures.uptime);
 
 export function uptimeText(figures) {
   const adjusted = isAdjusted(figures);
-  const percent = shareText(adjusted ? decidingUptime(figures) : figures.uptime);
+  const percent = shareText(adjusted ? figures.adjusted_uptime : figures.uptime);
   const isDoubtful = figures.mostly_unknown && percent !== "–";
   const text = isDoubtful ? h("span", { class: "dim" }, percent, h("small", null, " (mostly unknown)")) : percent;
   return adjusted ? h("span", null, text, h("small", { class: "unadjusted" }, ` ${shareText(figures.uptime)} unadjusted`)) : text;
@@ -27,7 +24,7 @@ export function uptimeText(figures) {
 
 // The rule nevi requires more than the target.
 export function isBelowTarget(figures, { rule, target }) {
-  const uptime = decidingUptime(figures);
+  const uptime = figures.adjusted_uptime;
   return uptime != null && (rule === "nevi" ? uptime <= target : uptime < target);
 }
 

@@ -53,9 +53,9 @@ export const number = value => value == null ? "–" : Math.abs(value) >= 1000 ?
 export const span = seconds => seconds == null ? "–" : seconds <= 0 ? "<1 ms" : seconds < 1e-6 ? "<1 µs" : seconds < 0.0009995 ? `${whole.format(seconds * 1e6)} µs`
   : seconds < 0.9995 ? `${fine.format(seconds * 1000)} ms` : seconds < 120 ? `${fine.format(seconds)} s`
   : seconds < 7200 ? `${whole.format(seconds / 60)} min` : seconds < 172800 ? `${whole.format(seconds / 3600)} h` : `${whole.format(seconds / 86400)} days`;
-// Module calls are timed in microseconds. Nodes of earlier releases report only took_ms.
+// Module calls are timed in microseconds.
 export const callTime = seconds => seconds === 0 ? "<1 µs" : span(seconds);
-export const took = call => call?.took_us != null ? callTime(call.took_us / 1e6) : call?.took_ms != null ? span(call.took_ms / 1000) : "";
+export const took = call => call?.took_us == null ? "" : callTime(call.took_us / 1e6);
 export const plural = (value, noun) => `${count(value)} ${noun}${value === 1 ? "" : "s"}`;
 export const outcomeText = outcome => outcome === "nothing" ? "no result" : outcome;
 export const clock = ms => ms == null ? "–" : new Date(ms).toLocaleTimeString("en-GB");

@@ -136,7 +136,7 @@ function wave(shown, zone) {
   if (!newest) return h("p", { class: "dim" }, "No recent module calls are recorded on this node.");
   const calls = shown.answers.filter(answer => answer.batch_id === newest.batch_id).reverse();
   const begin = Math.min(...calls.map(call => call.began ?? call.time));
-  const tookMs = call => call.took_us == null ? call.took_ms ?? 0 : call.took_us / 1000;
+  const tookMs = call => (call.took_us ?? 0) / 1000;
   const length = Math.max(0.001, ...calls.map(call => Math.max(call.time, (call.began ?? call.time) + tookMs(call)) - begin));
   return [h("p", { class: "quiet break" }, `${newest.batch_id} · ${zone.second(begin)} · ${span(length / 1000)}`),
     h("ol", { class: "wave" }, calls.map(call => {

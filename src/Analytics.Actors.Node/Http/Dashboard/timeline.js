@@ -34,10 +34,9 @@ export function stationGuns(reliability, query, zone) {
         h("div", { class: "pager" }, h("span", { class: "quiet" }, "States of the last"), choices, legend(timed, from)),
         timed.map(gun => [h("span", { class: "break" }, gunName(gun.gun)), bar(gun, from, to, clock)]),
         axis(from, to, clock))),
-    // During an upgrade, a node of an earlier release may own the station. It sends neither the outages nor the chargers.
-    h("div", { class: "charts" }, timed[0]?.outages != null && outages(timed, reliability.time, clock),
+    h("div", { class: "charts" }, timed.length > 0 && outages(timed, reliability.time, clock),
       reliability.attempts != null && failures(reliability, clock)),
-    reliability.chargers?.length > 0 && limits(reliability.chargers, clock),
+    reliability.chargers.length > 0 && limits(reliability.chargers, clock),
   ];
 }
 

@@ -1,7 +1,7 @@
 // The fleet's uptime by day, and the stations with the lowest uptime.
 import { card, h, link, plural, stationLink } from "./parts.js";
 import { timeChart } from "./chart.js";
-import { decidingUptime, isAdjusted, isBelowTarget, percentText, uptimeText } from "./guns.js";
+import { isAdjusted, isBelowTarget, percentText, uptimeText } from "./guns.js";
 
 export function uptimeCharts(fleet, query) {
   return h("div", { class: "trend" }, byDay(fleet), lowest(fleet, query));
@@ -10,7 +10,7 @@ export function uptimeCharts(fleet, query) {
 function byDay(fleet) {
   const { days, target } = fleet;
   const points = valueOf => days.map(day => [Date.parse(day.date), valueOf(day)]);
-  const lowestDay = days.reduce((least, day) => Math.min(least, decidingUptime(day) ?? 1), target);
+  const lowestDay = days.reduce((least, day) => Math.min(least, day.adjusted_uptime ?? 1), target);
   return timeChart({
     name: days.some(isAdjusted) ? "Adjusted uptime by day" : "Uptime by day",
     format: value => percentText(value).replace(".00", ""),
@@ -18,8 +18,8 @@ function byDay(fleet) {
     high: 1,
     isDaily: true,
     series: [
-      { name: "Uptime", points: points(decidingUptime) },
-      { name: "Below the target", tone: "missed", points: points(day => isBelowTarget(day, fleet) ? decidingUptime(day) : null) },
+      { name: "Uptime", points: points(day => day.adjusted_uptime) },
+      { name: "Below the target", tone: "missed", points: points(day => isBelowTarget(day, fleet) ? day.adjusted_uptime : null) },
       { name: "Target", tone: "tone7", expected: true, points: points(() => target) },
     ],
   });
@@ -29,11 +29,11 @@ function lowest(fleet, query) {
   const { lowest_uptime: stations, target, guns_below_target: below } = fleet;
   const period = query.get("period") ? `&period=${encodeURIComponent(query.get("period"))}` : "";
   // The bars fill the card only if a station is below the target, so that small differences do not look alarming.
-  const scale = 1 - Math.min(target, ...stations.map(station => decidingUptime(station) ?? 1));
+  const scale = 1 - Math.min(target, ...stations.map(station => station.adjusted_uptime ?? 1));
   const row = station => {
     const kind = isBelowTarget(station, fleet) && "bad";
     const bar = h("i", { class: kind, title: "Time down" });
-    bar.style.width = `${(1 - (decidingUptime(station) ?? 1)) / scale * 100}%`;
+    bar.style.width = `${(1 - (station.adjusted_uptime ?? 1)) / scale * 100}%`;
     return [stationLink(station.station), h("span", null, bar), h("b", { class: kind }, uptimeText(station))];
   };
   return card("Lowest uptime", null,

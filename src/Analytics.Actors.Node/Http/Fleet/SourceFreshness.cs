@@ -28,7 +28,7 @@ internal sealed record SourceFreshness(
         }
     }
 
-    /// <summary>Reads the given sources of a shard. Nodes before 0.7 report only the lag over all topics.</summary>
+    /// <summary>Reads the given sources of a shard. A shard that is not running has only the lag over all topics.</summary>
     public static IEnumerable<SourceFreshness> Read(ShardView shard, IReadOnlyList<string> topics) =>
         shard.OcppSources?.Where(source => topics.Contains(source.Topic))
         ?? topics.Select(topic => new SourceFreshness(topic, shard.Lag ?? 0, 0, 0, IsReplaying: false));

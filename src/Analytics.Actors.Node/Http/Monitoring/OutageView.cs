@@ -33,7 +33,7 @@ internal sealed record OutageView(
             counts.Where(count => count.Key == outage.Module).Sum(count => count.Value), outage.FailedCalls, outage.PausedMs / 1_000));
     }
 
-    /// <summary>Returns the outages in a response. A node of an earlier release reports none.</summary>
+    /// <summary>Returns the outages in a response.</summary>
     public static IEnumerable<OutageView> In(JsonNode? response) => (response?[Field] as JsonArray ?? []).Select(json => new OutageView(
         $"{json!["module"]}", $"{json["state"]}" == "suspended", (long)ClusterMerge.Number(json["since"]),
         [.. json["nodes"]!.AsArray().Select(node => $"{node}")], $"{json["last_error"]}", (long)ClusterMerge.Number(json["pending_calls"]),

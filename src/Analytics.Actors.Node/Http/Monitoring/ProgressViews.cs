@@ -4,7 +4,7 @@ using Analytics.Actors.Node.Http.Fleet;
 namespace Analytics.Actors.Node.Http.Monitoring;
 
 // The items of /shards, /batches and /sources, shared by the API and its clients. openapi.json describes the fields. Their names and their order
-// are the JSON format (see ApiJson). Times are in Unix milliseconds. A new field must be nullable, because older nodes do not send it.
+// are the JSON format (see ApiJson). Times are in Unix milliseconds. A new field must be nullable, because nodes of the previous release do not send it.
 
 /// <summary>The fields that <see cref="Peers.ClusterMerge"/> adds to an item.</summary>
 internal abstract record NodeItem

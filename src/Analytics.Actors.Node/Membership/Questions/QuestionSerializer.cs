@@ -5,7 +5,7 @@ using Google.Protobuf;
 
 namespace Analytics.Actors.Node.Membership.Questions;
 
-/// <summary>The Akka serializer that sends questions and answers as Protobuf. A node before 0.10 lacks it, and drops these messages.</summary>
+/// <summary>The Akka serializer that sends questions and answers as Protobuf.</summary>
 internal sealed class QuestionSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     private const string QuestionManifest = "question.v1", AnswerManifest = "answer.v1";

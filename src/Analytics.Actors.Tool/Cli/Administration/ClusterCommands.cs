@@ -87,7 +87,7 @@ internal sealed class ClusterCommands(CliContext context)
                 Span(Number(node["age_seconds"])) + " ago", Member(node),
             ]));
 
-        // Uses Akka's terms, from the queried node's point of view. A node of an earlier release reports no membership.
+        // Uses Akka's terms, from the queried node's point of view.
         static string Member(JsonNode node) => node["member"] is null ? "-" : string.Join(", ", new[]
         {
             Text(node["member"]), IsTrue(node["leader"]) ? "leader" : "", IsTrue(node["oldest"]) ? "oldest" : "",

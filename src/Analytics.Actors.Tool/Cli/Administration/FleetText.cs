@@ -83,10 +83,9 @@ internal static class FleetText
             yield return ("latest failed attempts", Render(["start", "gun", "reason", ">duration", "error codes"], failures, width));
     }
 
-    // A node of release 0.6 names no period.
     private static string Period(JsonNode fleet) => (string?)fleet["period"] switch
     {
-        null or "30d" => $"last {fleet["period_days"]} days",
+        "30d" => $"last {fleet["period_days"]} days",
         "12m" => "last 12 months",
         var month => month,
     };

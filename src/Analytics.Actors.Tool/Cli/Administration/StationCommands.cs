@@ -293,9 +293,7 @@ internal sealed class StationCommands(CliContext context)
             plan.Select(outcome => (IReadOnlyList<string>)
             [
                 Text(outcome["module"]), Names(outcome["after"]), outcome["began"] is { } began ? Milliseconds(Number(began) - first) : "-",
-                // Nodes of earlier releases report only took_ms.
-                outcome["took_us"] is { } us ? ModuleCommands.CallDuration(Number(us) / 1_000)
-                    : outcome["took_ms"] is { } ms ? Milliseconds(Number(ms)) : "-",
+                outcome["took_us"] is { } us ? ModuleCommands.CallDuration(Number(us) / 1_000) : "-",
                 Label(outcome["outcome"]), Names(outcome["without"]),
             ]), TableWidth))];
     }

@@ -118,7 +118,7 @@ public sealed class BacklogRecoveryTests
         if (isFenced)
         {
             var acknowledgement = new MessageAck { Channel = entry.Channel, UpTo = entry.Sequence };
-            node.Redeliver(new ShardMessage { StoreId = node.Settings.StoreId, ReportsProgress = true, Acks = { acknowledgement } });
+            node.Redeliver(new ShardMessage { StoreId = node.Settings.StoreId, Acks = { acknowledgement } });
         }
 
         node.LosesMessages = false;

@@ -126,7 +126,7 @@ internal sealed class DeployCommands
     }
 
     private static int ExitCodeAfterFailure(NodeClient node) =>
-        node.Status == HttpStatusCode.NotFound ? throw new BadArgumentsException("Deployments need a node with the role \"api\" and release 0.8 or later.")
+        node.Status == HttpStatusCode.NotFound ? throw new BadArgumentsException("Deployments need a node with the role \"api\".")
         : node.WasRefused ? CommandRoot.BadArguments : CommandRoot.Failed;
 
     private static IEnumerable<string> Describe(JsonNode response, string size)

@@ -122,7 +122,7 @@ internal sealed class SentLog(KafkaTarget target, IReadOnlyList<TopicPartition> 
         Save(saved with { Applied = applied, HasReader = true });
     }
 
-    // A node that has not yet noticed a restart of the broker commits offsets of the lost records. Nodes up to 0.7 name no cluster id.
+    // A node that has not yet noticed a restart of the broker commits offsets of the lost records. Only an embedded broker has its id in a claim.
     private bool IsOfThisLog((PartitionOffset Position, string Note) commit) => GroupClaim.Parse(commit.Note)?.Cluster is { } id
         ? id == clusterId : commit.Position.Next <= ends.GetValueOrDefault(commit.Position.Partition);
 
