@@ -44,30 +44,10 @@ internal sealed record CheckpointOptions
 /// <summary>Sets how often the node commits source offsets to the Kafka consumer group.</summary>
 internal sealed record CommitOptions
 {
-    // These are top-level keys, with the names that users of OFFSET_COMMIT_CONFIG know.
-    private const string BatchSize = "commitBatchSize", Retries = "maxCommitRetries", RetryDelay = "commitRetryDelaySeconds";
-
     public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>See <see cref="NodeOptions.WithoutEffect"/>.</summary>
-    public string WithoutEffect { get; init; } = "";
-
-    internal static CommitOptions Read(ConfigurationObject root)
-    {
-        var size = root.Find(BatchSize);
-        var retries = root.Find(Retries);
-        var delay = root.Find(RetryDelay);
-        size?.Integer(1, 1_000_000);
-        retries?.Integer(0, 1_000);
-        delay?.Number(0.001, 3_600);
-        return new CommitOptions
-        {
-            Interval = TimeSpan.FromSeconds(root.Find("commitIntervalSeconds")?.Number(0.1, 3_600) ?? 5),
-            WithoutEffect = string.Join(", ",
-                new[] { (size, BatchSize), (retries, Retries), (delay, RetryDelay) }.Where(given => given.Item1 is not null)
-                    .Select(given => given.Item2)),
-        };
-    }
+    internal static CommitOptions Read(ConfigurationObject root) =>
+        new() { Interval = TimeSpan.FromSeconds(root.Find("commitIntervalSeconds")?.Number(0.1, 3_600) ?? 5) };
 
     internal IEnumerable<(string Path, string Value)> Describe() => [("commitIntervalSeconds", NodeOptions.Text(Interval.TotalSeconds))];
 }

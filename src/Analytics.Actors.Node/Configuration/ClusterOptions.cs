@@ -16,9 +16,6 @@ internal sealed record ClusterOptions(string? Host, int Port, IReadOnlyList<DnsE
 
     public static readonly ClusterOptions Default = new(null, DefaultPort, [], null, null);
 
-    /// <summary>See <see cref="NodeOptions.WithoutEffect"/>.</summary>
-    public string WithoutEffect { get; init; } = "";
-
     internal static ClusterOptions Read(ConfigurationObject section)
     {
         var certificate = section.Find("certificate")?.Text("the PEM file of the certificate that the node presents to other nodes", lengthMax: 4096);
@@ -27,10 +24,7 @@ internal sealed record ClusterOptions(string? Host, int Port, IReadOnlyList<DnsE
         if (certificate is null && key is not null) section.ReportMissing("certificate", "must be the PEM file of the certificate that matches \"key\"");
         return new ClusterOptions(
             section.Find("host")?.Text("an address of this machine that the other nodes can reach", lengthMax: 253),
-            (int)(section.Find("port")?.Integer(0, 65_535) ?? DefaultPort), ReadSeeds(section.Find("seeds")), certificate, key)
-        {
-            WithoutEffect = section.Find("relay")?.Flag() is null ? "" : "cluster.relay",
-        };
+            (int)(section.Find("port")?.Integer(0, 65_535) ?? DefaultPort), ReadSeeds(section.Find("seeds")), certificate, key);
     }
 
     internal IEnumerable<(string Path, string Value)> Describe()

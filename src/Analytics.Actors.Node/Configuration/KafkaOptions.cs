@@ -28,9 +28,6 @@ internal sealed record KafkaOptions
     /// <summary>Where SASL OAUTHBEARER tokens come from; null if the options above are sufficient.</summary>
     public TokenSource? Token { get; init; }
 
-    /// <summary>See <see cref="NodeOptions.WithoutEffect"/>.</summary>
-    public string WithoutEffect { get; init; } = "";
-
     internal static KafkaOptions Read(ConfigurationObject section)
     {
         var bootstrapServers = section.Find("bootstrapServers");
@@ -44,7 +41,6 @@ internal sealed record KafkaOptions
             Consumer = ReadOptions(section.Section("consumer"), KafkaOptionRules.Check),
             Producer = ReadOptions(section.Section("producer"), KafkaOptionRules.Check),
             SchemaRegistry = ReadOptions(section.Section("schemaRegistry"), RegistryRules.Check),
-            WithoutEffect = section.Find("groupInstanceId")?.Text("a consumer group instance id") is null ? "" : "kafka.groupInstanceId",
         };
         if (section.Find("token") is { } token) options = options with { Token = ReadToken(token, options.Common) };
         section.Close();

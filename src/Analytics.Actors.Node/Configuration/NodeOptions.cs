@@ -62,10 +62,6 @@ internal sealed record NodeOptions
     public CommitOptions Commit { get; init; } = new();
     public LimitOptions Limits { get; init; } = new();
 
-    /// <summary>The configured settings that have no effect. They are accepted for compatibility with earlier releases.</summary>
-    public IReadOnlyList<string> WithoutEffect =>
-        [.. new[] { Kafka.WithoutEffect, Commit.WithoutEffect, Limits.WithoutEffect, Cluster.WithoutEffect,
-            Roles is { Router: true, Shard: false } ? "the router role" : "" }.Where(given => given.Length > 0)];
     public DeadLetterOptions DeadLetters { get; init; } = new();
 
     /// <summary>The maximum number of concurrent module calls by pool name. The pool "default" always exists.</summary>

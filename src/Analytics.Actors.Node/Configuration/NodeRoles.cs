@@ -5,18 +5,17 @@ using Analytics.Actors.Core.Configuration;
 namespace Analytics.Actors.Node.Configuration;
 
 /// <summary>The roles of a node. A cluster needs at least one node with the shard role.</summary>
-/// <param name="Router">Accepted but has no effect, because shard owners read the source topics themselves.</param>
 /// <param name="Shard">The node owns shards: it reads sources, keeps station state, calls modules and collects batches.</param>
 /// <param name="Api">The node serves the cluster-wide API and the dashboard. Without this role it serves only health, metrics and requests from other
 /// nodes.</param>
-internal sealed record NodeRoles(bool Router, bool Shard, bool Api)
+internal sealed record NodeRoles(bool Shard, bool Api)
 {
-    public static readonly NodeRoles All = new(true, true, true);
+    public static readonly NodeRoles All = new(true, true);
 
-    private static readonly string[] Known = ["router", "shard", "api"];
+    private static readonly string[] Known = ["shard", "api"];
 
     public IReadOnlyList<string> Names =>
-        [.. new[] { (Router, Known[0]), (Shard, Known[1]), (Api, Known[2]) }.Where(role => role.Item1).Select(role => role.Item2)];
+        [.. new[] { (Shard, Known[0]), (Api, Known[1]) }.Where(role => role.Item1).Select(role => role.Item2)];
 
     internal static NodeRoles Read(ConfigurationValue? value)
     {
@@ -26,7 +25,7 @@ internal sealed record NodeRoles(bool Router, bool Shard, bool Api)
         if (value.IsList) names = [.. value.Texts("role").Select(entry => entry.Text)];
         else if (value.TryString(out var text)) names = [.. text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)];
         else names = [];
-        if (names.Count > 0 && names.All(Known.Contains)) return new NodeRoles(names.Contains(Known[0]), names.Contains(Known[1]), names.Contains(Known[2]));
+        if (names.Count > 0 && names.All(Known.Contains)) return new NodeRoles(names.Contains(Known[0]), names.Contains(Known[1]));
         value.Reject($"must be a list of roles, each of which is {ConfigurationValue.Alternatives(Known)}");
         return All;
     }

@@ -229,8 +229,6 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
 
     private void LogOptionWarnings()
     {
-        if (options.WithoutEffect.Count > 0)
-            Context.Logger.SettingsWithoutEffect(string.Join(", ", options.WithoutEffect));
         if (options.MaxRecordBytes > KafkaClientOptions.DefaultRequestBytesMax)
             Context.Logger.LargeRecords(options.MaxRecordBytes, KafkaClientOptions.DefaultRequestBytesMax);
     }

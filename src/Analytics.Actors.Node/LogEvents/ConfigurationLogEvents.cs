@@ -27,12 +27,6 @@ internal static partial class ConfigurationLogEvents
         EventName = "ConfigurationDiffers")]
     public static partial void ConfigurationDiffers(this ILogger logger, string file, long version, string by);
 
-    [LoggerMessage(402, LogLevel.Information,
-        "SettingsWithoutEffect: These settings are accepted but have no effect, because nodes with the shard role consume the source topics directly: "
-        + "{Settings}.",
-        EventName = "SettingsWithoutEffect")]
-    public static partial void SettingsWithoutEffect(this ILogger logger, string settings);
-
     [LoggerMessage(403, LogLevel.Warning,
         "LargeRecords: maxRecordBytes is {Bytes}. Records of that size can be produced only if the brokers' socket.request.max.bytes (default {Usual}) is "
         + "larger.",

@@ -144,7 +144,6 @@ internal sealed class NodeMetrics : IDisposable
         Notifications = new NotificationMetrics(meter);
         Executors = new ExecutorMetrics(meter);
         Modules = new ModuleMetrics(meter);
-        RelayMetrics.Register(meter);
 
         checkpointSeconds = Seconds("data_analysis_checkpoint_seconds", "Duration of each checkpoint commit in seconds.");
         checkpointBytes = Numbers("data_analysis_checkpoint_bytes", "Size of each checkpoint commit in bytes.", ByteBuckets);

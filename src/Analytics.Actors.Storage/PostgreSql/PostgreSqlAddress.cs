@@ -32,9 +32,6 @@ internal sealed partial class PostgreSqlAddress
         ("SSL Certificate", "PGSSLCERT"), ("SSL Key", "PGSSLKEY"), ("Root Certificate", "PGSSLROOTCERT"), ("Kerberos Service Name", "PGKRBSRVNAME"),
     ];
 
-    // Npgsql rejects these tuning options of its earlier versions, which existing configurations may have.
-    private static readonly string[] IgnoredOptions = ["Multiplexing", "Write Coalescing Buffer Threshold Bytes", "WriteCoalescingBufferThresholdBytes"];
-
     private static readonly string[] SystemCertificates = ["/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem"];
 
     private PostgreSqlAddress(NpgsqlConnectionStringBuilder settings) => Settings = settings;
@@ -119,7 +116,6 @@ internal sealed partial class PostgreSqlAddress
     private static void Set(NpgsqlConnectionStringBuilder settings, string name, string value)
     {
         var key = LibpqNames.GetValueOrDefault(name) ?? name.Replace("_", "", StringComparison.Ordinal);
-        if (IgnoredOptions.Contains(key, StringComparer.OrdinalIgnoreCase)) return;
         if (!settings.ContainsKey(key)) throw new FormatException("the URL has an option that is unknown to both libpq and Npgsql");
         try
         {
@@ -136,9 +132,7 @@ internal sealed partial class PostgreSqlAddress
     {
         try
         {
-            var options = new DbConnectionStringBuilder { ConnectionString = text };
-            foreach (var name in IgnoredOptions) options.Remove(name);
-            return new NpgsqlConnectionStringBuilder(options.ConnectionString);
+            return new NpgsqlConnectionStringBuilder(text);
         }
         catch (Exception wrong) when (wrong is ArgumentException or FormatException or InvalidCastException or OverflowException or KeyNotFoundException)
         {

@@ -112,7 +112,7 @@ public class UpgradeTests(ITestOutputHelper output)
         using ReservedPort first = new(), second = new(), third = new();
         var ports = new[] { first, second, third }.Take(nodeCount).Index().ToDictionary(port => $"node-{port.Index + 1}", port => port.Item.Number);
         var settings = ports.ToDictionary(
-            node => node.Key, node => new[] { "cluster.host=127.0.0.1", $"cluster.port={node.Value}", "cluster.relay=true" });
+            node => node.Key, node => new[] { "cluster.host=127.0.0.1", $"cluster.port={node.Value}" });
         var storedResults = 0;
         foreach (var (name, more) in settings) cluster.StartNode(name, program: program, more: more);
         await AwaitResultsAsync();

@@ -80,7 +80,6 @@ public class NodeConfigurationTests
         options.Pipeline.ShouldBe(folder.In("pipeline.json"));
         options.Checkpoint.ShouldBe(new CheckpointOptions { Idle = TimeSpan.FromSeconds(1), Waiting = TimeSpan.FromMilliseconds(20) });
         options.Commit.ShouldBe(new CommitOptions { Interval = TimeSpan.FromSeconds(5) });
-        options.WithoutEffect.ShouldBeEmpty();
         options.Limits.ShouldBe(new LimitOptions());
         options.Pools.ShouldBe(new Dictionary<string, int> { ["default"] = Environment.ProcessorCount });
         options.Http.ShouldBe(new EndpointOptions("127.0.0.1", 8000));

@@ -18,7 +18,7 @@ public sealed class HistoryClusterTests(PostgreSqlServer server) : IClassFixture
         string[] stations = [.. Enumerable.Range(0, 12).Select(number => $"s{number}")];
         await using var first = await rig.StartAsync(options);
         await using var second = await rig.StartAsync(options with { NodeId = "node-2" });
-        await using var api = await rig.StartAsync(options with { NodeId = "node-3", Roles = new NodeRoles(false, false, true) });
+        await using var api = await rig.StartAsync(options with { NodeId = "node-3", Roles = new NodeRoles(Shard: false, Api: true) });
         await rig.SendAsync([1, 2], stations);
         foreach (var station in stations) await ExpectAsync(api, station, 1, 2);
         first.Log.Of("HistoryFeedStarted").ShouldHaveSingleItem();

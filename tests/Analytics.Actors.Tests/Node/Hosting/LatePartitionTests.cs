@@ -81,7 +81,7 @@ public sealed class LatePartitionTests : IDisposable
         // These timestamps are all in the past, so only the recorded end offsets can separate the records.
         var age = TimeSpan.FromHours(1);
         await SendAsync(Meters, 0, -1, age);
-        await using (var api = await StartAsync("api", new NodeRoles(Router: false, Shard: false, Api: true)))
+        await using (var api = await StartAsync("api", new NodeRoles(Shard: false, Api: true)))
         {
             await SendAsync(Meters, 0, 1, age);
             await SendAsync(Params, 0, -2, age);

@@ -138,11 +138,11 @@ public sealed class ClusterNodeTests : IDisposable
     {
         var pipeline = LiveNode.Pipeline("""{ "load_prediction": { "topics": ["SCHEDULE-DEVICE-METER"], "batch": "none" } }""", [Meter]);
         using var broker = LiveNode.StartBroker(pipeline);
-        await using var router = NewNode(broker, "router", options => options with { Roles = new NodeRoles(true, false, true) });
-        await using var shards = NewNode(broker, "shards", options => options with { Roles = new NodeRoles(false, true, false) });
+        await using var gateway = NewNode(broker, "gateway", options => options with { Roles = new NodeRoles(Shard: false, Api: true) });
+        await using var shards = NewNode(broker, "shards", options => options with { Roles = new NodeRoles(Shard: true, Api: false) });
         await using var platform = new Platform(broker, pipeline);
-        await router.StartAsync();
-        await router.WaitReadyAsync();
+        await gateway.StartAsync();
+        await gateway.WaitReadyAsync();
         await shards.StartAsync();
         await shards.WaitReadyAsync();
         await OwnsAsync(shards, LiveNode.Shards);
@@ -150,10 +150,9 @@ public sealed class ClusterNodeTests : IDisposable
         await shards.WaitUntilAsync("20 parts applied",
             async () => (await shards.Host.Running!.Shards.AppliedByTopicAsync()).GetValueOrDefault(Meter) == 20);
 
-        (await router.Host.Running!.Shards.PhasesAsync()).ShouldBeEmpty();
-        (await router.Host.Running!.Progress.SourcesAsync()).ShouldBeEmpty("it has no shards that read");
-        router.Host.Options.WithoutEffect.ShouldBe(["the router role"]);
-        foreach (var node in new[] { router, shards })
+        (await gateway.Host.Running!.Shards.PhasesAsync()).ShouldBeEmpty();
+        (await gateway.Host.Running!.Progress.SourcesAsync()).ShouldBeEmpty("it has no shards that read");
+        foreach (var node in new[] { gateway, shards })
         {
             (await node.ReadAsync("/health"))["status"]!.GetValue<string>().ShouldBe("healthy");
             (await node.GetAsync("/health/ready")).Status.ShouldBe(HttpStatusCode.OK);
@@ -169,8 +168,8 @@ public sealed class ClusterNodeTests : IDisposable
         status.ShouldBe(HttpStatusCode.NotFound);
         refusal["error"]!.GetValue<string>().ShouldStartWith("Node shards does not have the \"api\" role. Send the request to ");
         (await shards.Http.GetAsync(new Uri(shards.Server.Address!, "/"))).StatusCode.ShouldBe(HttpStatusCode.NotFound);
-        (await router.Http.GetAsync(new Uri(router.Server.Address!, "/"))).StatusCode.ShouldBe(HttpStatusCode.OK);
-        (await router.Host.StopAsync()).ShouldBeEmpty();
+        (await gateway.Http.GetAsync(new Uri(gateway.Server.Address!, "/"))).StatusCode.ShouldBe(HttpStatusCode.OK);
+        (await gateway.Host.StopAsync()).ShouldBeEmpty();
         (await shards.Host.StopAsync()).ShouldBeEmpty();
     }
 

@@ -134,7 +134,7 @@ public sealed class PositionNodeTests : IDisposable
 
         for (var count = 0; count < 3; count++) await platform.SendAsync(Meter, """{"stationId": "skipped", "meterPower": 2}""");
         // A node without shards leaves these records unread.
-        var options = LiveNode.Options(broker.BootstrapServers, folder.FullName) with { Roles = new NodeRoles(Router: false, Shard: false, Api: true) };
+        var options = LiveNode.Options(broker.BootstrapServers, folder.FullName) with { Roles = new NodeRoles(Shard: false, Api: true) };
         await using (var api = new LiveNode(options, pipeline))
         {
             await api.StartAsync();

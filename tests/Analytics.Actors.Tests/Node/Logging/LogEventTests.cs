@@ -29,7 +29,7 @@ public partial class LogEventTests
         101=NodeLeaving 102=NodeStopped 103=NodeWaits 104=NodeWarning 105=LoopHangs 106=StoreUpgraded 107=Reshard 108=TelemetryNotSent 109=CommitsLost 110=EmbeddedNodeFailed
         200=DeadLettersOrdered 201=TopicFound 300=ModuleWithoutCode 301=ModuleReloaded 302=ModuleNotDeclared 303=ModuleSuspended
         304=ModuleResumed 305=CallsLost 306=ModuleRolledBack 400=EffectiveConfiguration
-        401=ConfigurationDiffers 402=SettingsWithoutEffect 403=LargeRecords 404=PipelineReloaded 405=PipelineNotReloaded 500=NodeJoining
+        401=ConfigurationDiffers 403=LargeRecords 404=PipelineReloaded 405=PipelineNotReloaded 500=NodeJoining
         501=JoinWaitsForStore 502=MemberRemoved 503=MembershipFailed 504=NodeWithoutStore 505=NodeDown 506=NodeDismissed 507=NodeVanished
         508=StrangerRefused 509=HeartbeatFailed 510=HeartbeatNotStored 511=LeaveNotStored 512=ClocksDiffer 513=MemberEnded 514=PeerUnreachable 515=ClockStepped
         516=MemberUnreachable 600=HttpStarted 601=GrpcNotStarted 602=TokensWithoutTls
@@ -38,7 +38,8 @@ public partial class LogEventTests
         900=NotificationSent 901=NotificationFailed 902=UploadDivided 1000=ClientWarning
         """;
 
-    private const string Retired = "520=RelayConnected 521=RelayInterrupted 522=RelayMismatch 523=RelayDataInvalid 524=RelayMessageTooLarge 525=RelayFailed";
+    private const string Retired = "402=SettingsWithoutEffect "
+        + "520=RelayConnected 521=RelayInterrupted 522=RelayMismatch 523=RelayDataInvalid 524=RelayMessageTooLarge 525=RelayFailed";
 
     // Each template of these events is a method of its own, with the same id and name.
     private static readonly string[] EventsWithSeveralTemplates =

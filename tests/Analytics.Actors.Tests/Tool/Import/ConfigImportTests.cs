@@ -70,7 +70,6 @@ public sealed class ConfigImportTests : IDisposable
             kafka: {bootstrap_servers: ['a:9092'], consumer: {group_id: old, session_timeout_ms: 10000}}
             offset_commit: {commit_batch_size: 50}
             """, json: false).ShouldContain("kafka.consumer.session_timeout_ms: node: kafka.consumer \"session.timeout.ms\"");
-        Node().WithoutEffect.ShouldBeEmpty();
     }
 
     [Theory]

@@ -14,7 +14,7 @@ public class ExecutorOptionTests
     [InlineData("executors=5", 2, 5)]
     [InlineData("executors=1", 8, 1)]
     [InlineData("executors=100", 8, 16)]
-    [InlineData("roles=[\"router\"]", 8, 1)]
+    [InlineData("roles=[\"api\"]", 8, 1)]
     public void The_number_follows_the_setting_or_the_processors_and_never_exceeds_the_shards(string setting, int processors, int expected) =>
         Read([], setting).Options.ShouldNotBeNull().ExecutorsFor(processors).ShouldBe(expected);
 
