@@ -69,7 +69,7 @@ public partial class CodingRuleTests
 
     private static readonly string[] CorePackages =
     [
-        "Google.Protobuf", "Grpc.Tools", "Microsoft.CodeAnalysis.PublicApiAnalyzers", "NodaTime", "ZstdSharp.Port", "K4os.Compression.LZ4.Streams", "Snappier",
+        "Google.Protobuf", "Grpc.Tools", "Microsoft.CodeAnalysis.PublicApiAnalyzers", "NodaTime", "K4os.Compression.LZ4.Streams", "Snappier",
         "JmesPath.Net",
     ];
 

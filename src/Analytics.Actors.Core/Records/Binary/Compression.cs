@@ -4,8 +4,6 @@ using System.Numerics;
 using Analytics.Actors.Core.Pipeline;
 using K4os.Compression.LZ4.Streams;
 using Snappier;
-using ZstdSharp;
-using ZstdSharp.Unsafe;
 
 namespace Analytics.Actors.Core.Records.Binary;
 
@@ -102,12 +100,8 @@ internal static class Compression
     };
 
     // The decoder allocates the window that a frame declares, up to 128 MB by default. The compression levels up to 19 need at most 8 MB.
-    private static DecompressionStream OpenZstd(Stream compressed, int bytesMax)
-    {
-        var stream = new DecompressionStream(compressed);
-        stream.SetParameter(ZSTD_dParameter.ZSTD_d_windowLogMax, Math.Max(ZstdWindowLogMin, BitOperations.Log2((uint)bytesMax) + 1));
-        return stream;
-    }
+    private static ZstandardStream OpenZstd(Stream compressed, int bytesMax) => new(
+        compressed, new ZstandardDecompressionOptions { MaxWindowLog2 = Math.Max(ZstdWindowLogMin, BitOperations.Log2((uint)bytesMax) + 1) });
 
     private static byte[]? DecompressBlock(ReadOnlySpan<byte> block, int bytesMax)
     {

@@ -170,7 +170,7 @@ public class RecordFuzzTests
         {
             0 => new GZipStream(packed, CompressionLevel.Fastest),
             1 => new ZLibStream(packed, CompressionLevel.Fastest),
-            2 => new ZstdSharp.CompressionStream(packed),
+            2 => new ZstandardStream(packed, CompressionMode.Compress),
             3 => LZ4Stream.Encode(packed),
             _ => new Snappier.SnappyStream(packed, CompressionMode.Compress),
         })

@@ -37,7 +37,7 @@ public class UnwrappingTests
                 { "\"gzip\"", "gzip", Compressed(Encoding.UTF8.GetBytes(Value), stream => new GZipStream(stream, CompressionLevel.Optimal)) },
                 { "\"zlib\"", "zlib", Compressed(Encoding.UTF8.GetBytes(Value), stream => new ZLibStream(stream, CompressionLevel.Fastest)) },
                 { "[\"gzip\", \"connect\"]", "gzip", gzip },
-                { "\"zstd\"", "zstd", Compressed(Encoding.UTF8.GetBytes(Value), stream => new ZstdSharp.CompressionStream(stream)) },
+                { "\"zstd\"", "zstd", Compressed(Encoding.UTF8.GetBytes(Value), stream => new ZstandardStream(stream, CompressionMode.Compress)) },
                 { "\"lz4\"", "lz4", Compressed(Encoding.UTF8.GetBytes(Value), stream => K4os.Compression.LZ4.Streams.LZ4Stream.Encode(stream)) },
                 { "\"snappy\"", "snappy", Compressed(Encoding.UTF8.GetBytes(Value), stream => new Snappier.SnappyStream(stream, CompressionMode.Compress)) },
                 { "\"snappy\"", "snappy", Blocks(Encoding.UTF8.GetBytes(Value)) },
