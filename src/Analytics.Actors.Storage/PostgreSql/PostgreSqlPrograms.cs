@@ -57,9 +57,7 @@ internal sealed partial class PostgreSqlPrograms(IReadOnlyList<string> folders)
 
     private static async Task<int> VersionOfAsync(string path, CancellationToken cancellation)
     {
-        using var process = Process.Start(new ProcessStartInfo(path, ["--version"]) { RedirectStandardOutput = true })!;
-        var output = await process.StandardOutput.ReadToEndAsync(cancellation).ConfigureAwait(false);
-        await process.WaitForExitAsync(cancellation).ConfigureAwait(false);
+        var output = (await Process.RunAndCaptureTextAsync(path, ["--version"], cancellation).ConfigureAwait(false)).StandardOutput;
         return Version().Match(output) is { Success: true } version ? int.Parse(version.Groups[1].Value, CultureInfo.InvariantCulture) : 0;
     }
 

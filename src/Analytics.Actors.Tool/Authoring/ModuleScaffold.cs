@@ -110,12 +110,8 @@ internal static class ModuleScaffold
     {
         try
         {
-            using var asked = Process.Start(
-                new ProcessStartInfo(CodeFinder.InterpreterOf(CodeOptions.DefaultPython),
-                    ["-I", "-c", "import importlib.util, sys; sys.exit(9 if importlib.util.find_spec(sys.argv[1]) else 0)",
-                        name]) { RedirectStandardError = true })!;
-            asked.WaitForExit();
-            return asked.ExitCode == 9;
+            string[] arguments = ["-I", "-c", "import importlib.util, sys; sys.exit(9 if importlib.util.find_spec(sys.argv[1]) else 0)", name];
+            return Process.RunAndCaptureText(CodeFinder.InterpreterOf(CodeOptions.DefaultPython), arguments).ExitStatus.ExitCode == 9;
         }
         catch (Win32Exception)
         {
