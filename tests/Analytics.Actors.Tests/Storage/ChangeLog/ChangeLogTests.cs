@@ -165,7 +165,7 @@ public sealed class ChangeLogTests(PostgreSqlServer server) : IClassFixture<Post
     public async Task The_previous_release_and_this_one_take_a_shard_over_from_each_other()
     {
         var store = await OpenAsync();
-        await RunAsync("UPDATE shard SET patch_epoch = epoch, call_epoch = epoch RETURNING epoch");
+        await RunAsync("UPDATE shard SET patch_epoch = epoch, call_epoch = epoch WHERE shard = 0 RETURNING epoch");
         var epoch = (await store.TakeOverAsync(Zero, "new", default)).Epoch;
         (await store.CommitAsync([Station(epoch, 1)], default)).ShouldBe([CheckpointOutcome.Committed]);
         (await RunAsync($"{TakeoverOfPreviousRelease} RETURNING epoch")).ShouldBe(epoch.Value + 1);
