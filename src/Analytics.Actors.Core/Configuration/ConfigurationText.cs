@@ -89,9 +89,16 @@ internal static class ConfigurationText
         var message = failure.Message;
         var place = message.IndexOf(" LineNumber:", StringComparison.Ordinal);
         var reason = place < 0 ? message : message[..place];
-        return LineOf(text, Place(failure, text).Line).IndexOfAny('“', '”') < 0
-            ? reason
-            : $"{reason} The line contains typographic quotes (“ ”), which do not delimit a string. Replace them with straight quotes (\").";
+        var (number, column) = Place(failure, text);
+        var line = LineOf(text, number);
+        if (line.ContainsAny('“', '”'))
+            return $"{reason} The line contains typographic quotes (“ ”), which do not delimit a string. Replace them with straight quotes (\").";
+
+        // The parser names only the first byte of a character, which may be invisible or look like ASCII.
+        var isAtOtherCharacter = column <= line.Length && !char.IsAscii(line[column - 1]);
+        return isAtOtherCharacter
+            ? $"{reason} The character \"{line[column - 1]}\" (U+{(int)line[column - 1]:X4}) is valid only in a string. Replace it with ASCII, or remove it."
+            : reason;
     }
 
     private static ReadOnlySpan<char> LineOf(ReadOnlySpan<char> text, int line)

@@ -16,7 +16,7 @@ internal static class ConfigurationFile
     private const string Missing = "The file does not exist. Check the path.";
 
     /// <summary>Reads the text of a configuration file in any format.</summary>
-    /// <param name="encoding">The encoding that the user specified, or null to detect it.</param>
+    /// <param name="encoding">The encoding that the user specified, or null for UTF-8.</param>
     /// <param name="hasOption">Whether the command has an option to specify the encoding.</param>
     public static string? ReadText(string file, ConfigurationProblems problems, string? encoding = null, bool hasOption = false)
     {
@@ -31,7 +31,7 @@ internal static class ConfigurationFile
         }
         catch (NotReadableException wrong)
         {
-            problems.Add(wrong.Location, "", wrong.Advice(file, hasOption));
+            problems.Add(wrong.Location, "", wrong.Advice(hasOption));
         }
         catch (Exception exception)
             when (exception is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException)
@@ -42,7 +42,7 @@ internal static class ConfigurationFile
         return null;
     }
 
-    /// <summary>Reads a JSON configuration file and normalizes its quotes, commas and whitespace.</summary>
+    /// <summary>Reads the text of a node configuration or a pipeline.</summary>
     public static string? ReadJson(string file, ConfigurationProblems problems)
     {
         if (!Path.Exists(file))
@@ -51,16 +51,7 @@ internal static class ConfigurationFile
             return null;
         }
 
-        if (ReadText(file, problems) is not { } text) return null;
-        try
-        {
-            return JsonNormalizer.Normalize(text);
-        }
-        catch (NotReadableException wrong)
-        {
-            problems.Add(wrong.Location, "", wrong.Message);
-            return null;
-        }
+        return ReadText(file, problems);
     }
 
     /// <summary>Returns a pipeline's text with the content of the files that it names, or null after it has reported a problem.</summary>

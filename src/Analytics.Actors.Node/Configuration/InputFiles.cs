@@ -63,7 +63,7 @@ internal static class InputFiles
         }
         catch (NotReadableException wrong)
         {
-            throw new BadArgumentsException($"{(file == "-" ? "standard input" : file)} {wrong.Location}: {wrong.Advice(file, hasOption: true)}");
+            throw new BadArgumentsException($"{(file == "-" ? "standard input" : file)} {wrong.Location}: {wrong.Advice(hasOption: true)}");
         }
         catch (Exception wrong) when (wrong is IOException or UnauthorizedAccessException)
         {
@@ -74,7 +74,13 @@ internal static class InputFiles
     /// <summary>Rejects an unknown encoding name.</summary>
     public static void CheckEncoding(string? encoding)
     {
-        if (encoding is not null && !TextEncodings.IsKnown(encoding))
-            throw new BadArgumentsException($"--encoding {encoding}: unknown encoding. Use {TextEncodings.Known}.");
+        try
+        {
+            if (encoding is not null) UserFile.EncodingOf(encoding);
+        }
+        catch (Exception unknown) when (unknown is ArgumentException or NotSupportedException)
+        {
+            throw new BadArgumentsException($"--encoding {encoding}: unknown encoding. Use a name such as {UserFile.Encodings}.");
+        }
     }
 }

@@ -41,38 +41,20 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
 
     private enum Writer { None, Own, Kcat, Web }
 
-    /// <summary>Normalizes the text of a possibly hand-edited file for <see cref="Read(Stream)"/>.</summary>
-    /// <exception cref="TraceInputException">The end of a string is ambiguous.</exception>
-    public static Stream Edited(string name, string text) => Edited(name, [text]);
+    /// <summary>Prepares the text of a file for <see cref="Read(Stream)"/>.</summary>
+    public static Stream FromText(string text) => FromText([text]);
 
-    /// <summary>Returns the same for a text that is read in chunks of whole lines. Reading the stream throws the errors.</summary>
-    public static Stream Edited(string name, IEnumerable<string> chunks) => new ChunkStream(Normalized(name, chunks).Select(Encoding.UTF8.GetBytes));
+    /// <summary>Returns the same for a text that is read in chunks of whole lines.</summary>
+    public static Stream FromText(IEnumerable<string> chunks) => new ChunkStream(WithFiniteNumbers(chunks).Select(Encoding.UTF8.GetBytes));
 
-    private static IEnumerable<string> Normalized(string name, IEnumerable<string> chunks)
+    // The lines of the console consumer are not JSON, and a key may be "inf".
+    private static IEnumerable<string> WithFiniteNumbers(IEnumerable<string> chunks)
     {
-        using var source = chunks.GetEnumerator();
-        if (!source.MoveNext()) yield break;
-        using var texts = (ConsoleLine.MayBegin(source.Current.AsSpan().TrimStart())
-            ? All()
-            : JsonNormalizer.NormalizeSequence(All(), TextLimit.Value).Select(JsonNormalizer.ReplaceNonFinite)).GetEnumerator();
-        while (MoveNext()) yield return texts.Current;
-
-        IEnumerable<string> All()
+        bool? areConsoleLines = null;
+        foreach (var chunk in chunks)
         {
-            do yield return source.Current;
-            while (source.MoveNext());
-        }
-
-        bool MoveNext()
-        {
-            try
-            {
-                return texts.MoveNext();
-            }
-            catch (NotReadableException wrong)
-            {
-                throw new TraceInputException($"{name}:{wrong.Line}: column {wrong.Column}: {wrong.Message}");
-            }
+            areConsoleLines ??= ConsoleLine.MayBegin(chunk.AsSpan().TrimStart());
+            yield return areConsoleLines.Value ? chunk : NonFiniteNumbers.ToNull(chunk);
         }
     }
 

@@ -20,7 +20,7 @@ internal static class TraceFile
         PipelineConfiguration pipeline, IReadOnlyDictionary<string, IModule> modules, string file, string records, TextWriter output, int shards = 1,
         string? topic = null, long settleMs = 0, Func<IOfflineObserver, IOfflineObserver>? decorate = null)
     {
-        using var input = RecordedLines.Edited(file, records);
+        using var input = RecordedLines.FromText(records);
         Run(pipeline, modules, file, [.. new RecordedLines(file, topic).Read(input)], output, shards, settleMs, decorate: decorate);
     }
 

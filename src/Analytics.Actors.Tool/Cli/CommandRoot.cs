@@ -512,7 +512,10 @@ internal static class CommandRoot
 
     /// <summary>Creates the option that names a file's encoding when it cannot be detected.</summary>
     internal static Option<string?> EncodingOption() =>
-        new("--encoding") { Description = "Encoding of a file that is not Unicode, such as gbk, gb18030 or windows-1252.", HelpName = "NAME" };
+        new("--encoding")
+        {
+            Description = "Encoding of a file that is not UTF-8 and has no byte order mark, such as gbk, windows-1252 or utf-16.", HelpName = "NAME",
+        };
 
     /// <summary>Creates the option that names the topic of records that do not specify one.</summary>
     internal static Option<string?> TopicOption() =>

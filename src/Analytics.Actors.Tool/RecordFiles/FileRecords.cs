@@ -68,7 +68,7 @@ internal static class FileRecords
     {
         try
         {
-            using var text = RecordedLines.Edited(file.Name, file.Text());
+            using var text = RecordedLines.FromText(file.Text());
             var first = new RecordedLines(file.Name).Read(text).FirstOrDefault();
             if (first is not { IsRecord: true, Topic: null, Key: null, TimestampMs: null }) return false;
         }

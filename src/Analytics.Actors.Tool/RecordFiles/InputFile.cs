@@ -129,7 +129,7 @@ internal sealed class InputFile : IDisposable
     /// <param name="limit">The limit for a line. The default is the limit for JSON.</param>
     public IEnumerable<string> Text(TextLimit? limit = null)
     {
-        using var chunks = TextChunks.Read(Guarded(Bytes), encoding, limit ?? TextLimit.Value).GetEnumerator();
+        using var chunks = UserFile.ReadChunks(Guarded(Bytes), encoding, limit ?? TextLimit.Value).GetEnumerator();
         while (Guarded(chunks.MoveNext)) yield return chunks.Current;
     }
 
@@ -185,7 +185,7 @@ internal sealed class InputFile : IDisposable
         }
         catch (NotReadableException wrong)
         {
-            throw new BadArgumentsException($"{Name} {wrong.Location}: {wrong.Advice(path, HasOptions)}");
+            throw new BadArgumentsException($"{Name} {wrong.Location}: {wrong.Advice(HasOptions)}");
         }
         catch (InvalidDataException)
         {

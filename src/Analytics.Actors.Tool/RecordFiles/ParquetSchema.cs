@@ -123,7 +123,7 @@ internal sealed class ParquetSchema
 
     private static ILookup<string, string> PandasTypes(IReadOnlyDictionary<string, string> properties)
     {
-        var described = properties.TryGetValue("pandas", out var text) ? JsonNode.Parse(JsonNormalizer.ReplaceNonFinite(text))?["columns"] as JsonArray : null;
+        var described = properties.TryGetValue("pandas", out var text) ? JsonNode.Parse(NonFiniteNumbers.ToNull(text))?["columns"] as JsonArray : null;
         return (described ?? []).ToLookup(column => $"{column?["field_name"]}", column => $"{column?["pandas_type"]}");
     }
 }

@@ -128,7 +128,7 @@ internal sealed class RecordInput : IDisposable
                 $"{file.Name}: the pipeline has no topic {topic}. Its topics are {string.Join(", ", pipeline.Topics.Keys)}.");
         if (FileRecords.Read(pipeline, file, format, settings, logs) is not { } records)
         {
-            using var text = RecordedLines.Edited(path, file.Text());
+            using var text = RecordedLines.FromText(file.Text());
             using var parsed = new RecordSorter();
             Copy(new RecordedLines(path, settings.Topic).Read(text), parsed, $"{file.Name}: reading", settings);
             if (ListDocument.SplitSessions(pipeline, parsed.Read()) is not { } sessions)

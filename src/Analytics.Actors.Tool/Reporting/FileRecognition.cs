@@ -87,7 +87,7 @@ internal static partial class FileRecognition
         List<RecordedLine> records;
         try
         {
-            using var text = RecordedLines.Edited(file.Name, file.Text());
+            using var text = RecordedLines.FromText(file.Text());
             var all = new RecordedLines(file.Name, topic).Read(text);
             records = [.. all.Where(record => record.IsRecord && (topic is null || record.Topic == topic)).Take(SampleSize)];
         }

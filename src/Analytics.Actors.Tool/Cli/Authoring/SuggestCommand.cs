@@ -223,7 +223,7 @@ internal sealed class SuggestCommand
             return new Sampled(pipeline, settings.Topic, [.. rows.Records.TakeLast(SampleSize(parse))], rows.Zone);
         }
 
-        using var input = RecordedLines.Edited(file, opened.Text());
+        using var input = RecordedLines.FromText(opened.Text());
         var records = new RecordedLines(file, parse.GetValue(topic)).Read(input).Where(record => record.IsRecord).ToList();
         var topics = records.Select(record => record.Topic).Distinct().ToList();
         var name = parse.GetValue(topic) ?? (topics is [var only] ? only : null)

@@ -68,7 +68,7 @@ internal sealed class JsonFileTable : ITable
 
     private IEnumerable<RecordedLine> Values()
     {
-        using var text = RecordedLines.Edited(Name, file.Text());
+        using var text = RecordedLines.FromText(file.Text());
         foreach (var line in new RecordedLines(Name).Read(text))
         {
             if (line is not { IsRecord: true, Topic: null, TimestampMs: null, Key: null, Value: not null }) yield break;

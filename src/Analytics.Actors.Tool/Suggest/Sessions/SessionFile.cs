@@ -37,7 +37,7 @@ internal sealed class SessionFile : IDisposable
             return;
         }
 
-        using var text = RecordedLines.Edited(Name, file.Text());
+        using var text = RecordedLines.FromText(file.Text());
         foreach (var line in new RecordedLines(Name, topic).Read(text))
         {
             isPlain = line is { IsRecord: true, TimestampMs: null, Key: null, Value: not null } && line.Topic == topic

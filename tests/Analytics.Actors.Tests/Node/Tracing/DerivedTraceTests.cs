@@ -43,7 +43,7 @@ public sealed class DerivedTraceTests
     [Fact]
     public void Lines_without_a_timestamp_get_the_newest_event_time_so_far()
     {
-        using var input = RecordedLines.Edited("records", """
+        using var input = RecordedLines.FromText("""
             {"topic": "SITES", "value": {"chargerId": "CP1", "siteId": "S1"}}
             {"topic": "RAW", "headers": {"site": "S1"}, "value": {"kw": 7, "sampledAt": "2024-03-01T10:00:00Z"}}
             {"topic": "FRAMES", "key": "CP1", "value": [2, "1", "StatusNotification", {"connectorId": 1, "status": "Charging", "errorCode": "NoError", "timestamp": "2024-03-01T12:00:00Z"}]}

@@ -133,7 +133,7 @@ public sealed class ConfigImportTests : IDisposable
         var file = Path.Combine(folder.FullName, "config.py");
         File.WriteAllBytes(file, bytes);
         Should.Throw<BadArgumentsException>(() => ConfigImport.Run(file, NodeFile, PipelineFile, false, false, TextWriter.Null)).Message.ShouldContain(
-            "config.py: line 1, column 3: the text is not UTF-8 and appears to be GBK. Save the file as UTF-8, pass --encoding gbk, or run: iconv -f GBK");
+            "config.py: line 1, column 3: the text is not UTF-8. The file has another encoding");
         ConfigImport.Run(file, NodeFile, PipelineFile, false, false, TextWriter.Null, "gb2312").ShouldBe(0);
         File.ReadAllText(NodeFile).ShouldContain("\"client.id\": \"站点\"");
     }

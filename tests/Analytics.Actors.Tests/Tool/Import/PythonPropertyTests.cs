@@ -63,10 +63,10 @@ public class PythonPropertyTests
             try
             {
                 Try(() => YamlTree.Read(source));
-                Try(() => JsonNormalizer.Normalize(source, isSequence: seed % 2 == 0));
+                Try(() => NonFiniteNumbers.ToNull(source));
                 var bytes = Encoding.UTF8.GetBytes(source);
                 bytes[random.Next(bytes.Length)] = (byte)random.Next(256);
-                foreach (var encoding in new[] { null, "gbk", "latin1", "utf-16" }) Try(() => UserFile.Text(bytes, encoding));
+                foreach (var encoding in new[] { null, "gbk", "latin1", "utf-16" }) Try(() => UserFile.Read(new MemoryStream(bytes), encoding));
             }
             catch (Exception wrong)
             {

@@ -28,12 +28,12 @@ public sealed class SavedFileTests : IDisposable
 
     public void Dispose() => folder.Delete(true);
 
-    /// <summary>The file formats whose encoding can be detected with certainty.</summary>
+    /// <summary>The file formats that need no option.</summary>
     public static TheoryData<string> CertainWays =>
-        ["utf-8", "utf-8 bom", "utf-16 bom", "utf-16be bom", "utf-16", "utf-16be", "utf-32 bom", "gb18030 bom", "crlf", "cr", "joined", "joined bom"];
+        ["utf-8", "utf-8 bom", "utf-16 bom", "utf-16be bom", "utf-32 bom", "crlf", "cr", "joined", "joined bom"];
 
     [Theory, MemberData(nameof(CertainWays))]
-    public async Task A_file_with_an_unambiguous_encoding_is_read(string way)
+    public async Task A_file_in_UTF8_or_with_a_byte_order_mark_is_read(string way)
     {
         var records = string.Join('\n', Record(0, "深圳站"), "", Record(1, "Münster"), Record(2, "Łódź"));
         (await Traced(Saved(records, way))).ShouldBe(["深圳站", "Münster", "Łódź"]);
@@ -42,110 +42,82 @@ public sealed class SavedFileTests : IDisposable
     }
 
     [Theory]
-    [InlineData("gbk", "深圳站", "GBK")]
-    [InlineData("gbk", "站", "GBK")]
-    [InlineData("gbk", "圳", "GBK")]
-    [InlineData("gbk", "Lü 站", "GBK")]
-    [InlineData("gb18030", "北京南站充电桩", "GBK")]
-    [InlineData("windows-1252", "Münster", "Windows-1252")]
-    [InlineData("windows-1252", "Évian-les-Bains", "Windows-1252")]
-    [InlineData("windows-1252", "Preis 5 €", "Windows-1252")]
-    public async Task An_ambiguous_encoding_is_rejected_with_its_location_and_a_guess_unless_the_user_names_it(string encoding, string station, string likely)
+    [InlineData("gbk", "深圳站", 2)]
+    [InlineData("gbk", "Lü 站", 2)]
+    [InlineData("gb18030", "北京南站充电桩", 2)]
+    [InlineData("windows-1252", "Münster", 2)]
+    [InlineData("windows-1252", "Preis 5 €", 2)]
+    [InlineData("windows-1251", "Москва", 2)]
+    [InlineData("big5", "臺北", 2)]
+    [InlineData("utf-16", "Zoë", 1)]
+    [InlineData("utf-16be", "深圳站", 1)]
+    public async Task Another_encoding_is_refused_with_its_location_unless_the_user_names_it(string encoding, string station, int line)
     {
         var bytes = Encoding.GetEncoding(encoding).GetBytes($"{Record(0, "S1")}\n{Record(1, station)}\n");
         var refused = await Trace(bytes);
-        refused.Code.ShouldBe(2);
-        refused.Output.ShouldBe("");
-        refused.Error.ShouldContain("records.jsonl line 2, column ");
-        refused.Error.ShouldContain(likely);
-        refused.Error.ShouldContain("iconv -f ");
-        (await Traced(bytes, "--encoding", encoding)).ShouldBe(["S1", station]);
+        (refused.Code, refused.Output).ShouldBe((2, ""));
+        refused.Error.ShouldMatch($@"records.jsonl line {line}, column \d+: the text is not UTF-8\..* pass its --encoding, such as ");
+        (await Traced(bytes, "--encoding", encoding.ToUpperInvariant())).ShouldBe(["S1", station]);
+
         Write("pipeline.json", Encoding.GetEncoding(encoding).GetBytes(Pipeline.Replace("remark", station, StringComparison.Ordinal)));
         var check = PipelineFiles.CheckFile(File("pipeline.json"));
         check.ExitCode.ShouldBe(2);
-        check.Error.ShouldContain("pipeline.json: line 2, column ");
-        check.Error.ShouldContain(likely);
+        check.Error.ShouldMatch($@"pipeline.json: line {line}, column \d+: the text is not UTF-8\..* Save the file as UTF-8");
     }
-
-    [Theory]
-    [InlineData("gbk")]
-    [InlineData("GB2312")]
-    [InlineData("gb-18030")]
-    [InlineData("cp936")]
-    [InlineData("936")]
-    public async Task Common_spellings_of_encoding_names_are_accepted(string name) =>
-        (await Traced(Encoding.GetEncoding("gbk").GetBytes(Record(0, "深圳站")), "--encoding", name)).ShouldBe(["深圳站"]);
-
-    [Theory]
-    [InlineData("windows-1252", "Zoë", "latin1")]
-    [InlineData("windows-1252", "Zoë", "ISO-8859-1")]
-    [InlineData("windows-1252", "“5 €”", "cp1252")]
-    [InlineData("windows-1251", "Москва", "cp1251")]
-    [InlineData("big5", "臺北", "Big5")]
-    [InlineData("utf-16", "深圳站", "UTF-16")]
-    [InlineData("utf-8", "深圳站", "utf8")]
-    [InlineData("utf-8", "վ", "utf-8")]
-    public async Task Any_code_page_can_be_named(string encoding, string station, string name) =>
-        (await Traced(Encoding.GetEncoding(encoding).GetBytes(Record(0, station)), "--encoding", name)).ShouldBe([station]);
 
     [Fact]
-    public async Task A_wrong_encoding_name_is_detected()
+    public async Task A_byte_order_mark_takes_precedence_over_the_named_encoding() =>
+        (await Traced(Saved(Record(0, "深圳站"), "utf-8 bom"), "--encoding", "gbk")).ShouldBe(["深圳站"]);
+
+    [Fact]
+    public async Task A_replacement_character_in_UTF8_is_text() =>
+        (await Traced(Saved(Record(0, "S1").Replace("power", "p\uFFFD\": 0, \"power", StringComparison.Ordinal), "utf-8 bom"))).ShouldBe(["S1"]);
+
+    [Fact]
+    public async Task A_wrong_encoding_name_is_refused()
     {
-        (await Trace("{}"u8.ToArray(), "--encoding", "klingon")).Error.ShouldContain("--encoding klingon: unknown encoding. Use utf-8, ");
-        (await Trace(Encoding.UTF8.GetBytes(Record(0, "深圳站")), "--encoding", "gbk")).Error.ShouldContain("the text is UTF-8, not");
-        (await Trace(Encoding.UTF8.GetBytes(Record(0, "Münster")), "--encoding", "latin1")).Error.ShouldContain("the text is UTF-8, not");
+        (await Trace("{}"u8.ToArray(), "--encoding", "klingon")).Error.ShouldContain("--encoding klingon: unknown encoding. Use a name such as utf-8, ");
+        (await Trace(Saved(Record(0, "5 €"), "windows-1252"), "--encoding", "latin1")).Error.ShouldContain("the text is not ISO-8859-1");
+        (await Trace(Saved(Record(0, "Zoë"), "windows-1252"), "--encoding", "gbk")).Error.ShouldContain("the text is not GB2312");
     }
 
     [Theory]
-    [InlineData("gbk", "utf-8", "line 2, column")]
-    [InlineData("utf-16 bom", "utf-8", "line 2, column 1")]
-    [InlineData("utf-8", "utf-16 bom", "line 2, column 1")]
-    public async Task Files_of_two_encodings_that_were_joined_are_refused(string first, string second, string place)
-    {
-        var (a, b) = ($"{Record(0, "深圳站")}\n", $"{Record(1, "北京站")}\n");
-        var error = (await Trace(
-            [.. Saved(first == "gbk" ? b.Replace("北京站", "S2", StringComparison.Ordinal) : a, first == "gbk" ? "utf-8" : first),
-                .. first == "gbk" ? Encoding.GetEncoding("gbk").GetBytes(a) : Saved(b, second)])).Error;
-        error.ShouldContain(place);
-        error.ShouldContain(first == "gbk" ? "GBK" : "before you concatenate them");
-    }
+    [InlineData("utf-8 bom", "gbk")]
+    [InlineData("utf-8", "utf-16 bom")]
+    public async Task Files_of_two_encodings_that_were_joined_are_refused(string first, string second) =>
+        (await Trace([.. Saved($"{Record(0, "深圳站")}\n", first), .. Saved($"{Record(1, "北京站")}\n", second)])).Error
+            .ShouldMatch(@"line 2, column \d+: the text is not UTF-8");
 
     [Fact]
     public async Task A_truncated_or_binary_file_is_reported_as_such()
     {
-        (await Trace(Encoding.UTF8.GetBytes(Record(0, "深圳") + "\n{\"深")[..^1])).Error.ShouldContain("line 2, column 3: the file is truncated in the middle of a character");
-        (await Trace([.. "{}\n"u8, 0, 1, 2])).Error.ShouldContain("line 2, column 1: found a NUL byte");
+        const string Cause = "The file has another encoding, is truncated, or is not a text file";
+        (await Trace(Saved(Record(0, "深圳") + "\n{\"深", "utf-8")[..^1])).Error.ShouldContain($"line 2, column 3: the text is not UTF-8. {Cause}");
+        (await Trace(Saved(Record(0, "深圳") + "\n{\"深", "utf-16 bom")[..^1])).Error.ShouldContain($"line 2, column 3: the text is not UTF-16. {Cause}");
+        (await Trace([.. "{}\n"u8, 0, 1, 2])).Error.ShouldContain($"line 2, column 1: the text is not UTF-8. {Cause}");
         (await Trace(Convert.FromHexString("89504E470D0A1A0A0000000D49484452"))).Code.ShouldBe(2);
     }
 
-    /// <summary>Templates of hand-edited files. Each contains the METER records of stations A and B.</summary>
-    public static TheoryData<string> Edited => new(
-        "A\nB", "A,\nB,", "[A, B]", "[\nA,\nB,\n]\n", "A B", "\uFEFFA\n\uFEFFB", "A\u2028B", "A\u2029\u0085B", "\u00A0A\u3000\n\u2003B",
-        "\t A \n\n\n \u200B\nB\n\n",
-        "A\n,,\nB", "\u202AA\u202C\nB", "C\nD", "E\nF", "G\nH", "// 2 “records\nA\n/* {\n */ B // b");
-
-    [Theory, MemberData(nameof(Edited))]
-    public async Task Records_are_read_as_people_edit_and_paste_them(string form)
+    [Theory]
+    [InlineData("A\nB")]
+    [InlineData("[A, B]")]
+    [InlineData("A B")]
+    [InlineData("\uFEFFA\n\uFEFFB")]
+    [InlineData("\t A \n\n\n \nB\n\n")]
+    public async Task Records_may_be_lines_a_list_or_a_sequence(string form)
     {
-        var (a, b) = (Record(0, "A"), Record(1, "B"));
-        var text = string.Concat(form.Select(character => character switch
-        {
-            'A' => a,
-            'B' => b,
-            'C' => a.Replace('"', '“').Replace("“:", "”:", StringComparison.Ordinal),
-            'D' => b.Replace(",", ",\u00A0", StringComparison.Ordinal),
-            'E' => a.Replace(",", "，", StringComparison.Ordinal).Replace(":", "：", StringComparison.Ordinal),
-            'F' => b.Replace("}", ",}", StringComparison.Ordinal),
-            'G' => JsonNode.Parse(a)!.ToJsonString(new() { WriteIndented = true }),
-            'H' => b.Replace("}", "\u3000,\n}", StringComparison.Ordinal),
-            _ => character.ToString(),
-        }));
+        var text = string.Concat(form.Select(character => character is 'A' or 'B' ? Record(character - 'A', $"{character}") : $"{character}"));
         (await Traced(Encoding.UTF8.GetBytes(text))).ShouldBe(["A", "B"]);
     }
 
     [Theory]
-    [InlineData("{“topic\": 1}", "records.jsonl:2: column 2: the string starts with the typographic quote “, and its end is ambiguous")]
-    [InlineData("{“topic”: “a “b” c”}", "records.jsonl:2: column 11: the string starts with the typographic quote “")]
+    [InlineData("{“topic”: 1}", "contains typographic quotes")]
+    [InlineData("{\"a\": 1，\"b\": 2}", "The character \"，\" (U+FF0C) is valid only in a string")]
+    [InlineData("{\"a\": 1,\u00A0\"b\": 2}", "(U+00A0) is valid only in a string")]
+    [InlineData("\u200B{}", "(U+200B) is valid only in a string")]
+    [InlineData("{\"a\": 1,}", "trailing comma")]
+    [InlineData(",{}", "records.jsonl:2: invalid JSON (column 1: ',' is an invalid start")]
+    [InlineData("// a note", "records.jsonl:2: invalid JSON (column 1: '/' is an invalid start")]
     [InlineData("{\"topic”: 1}", "contains typographic quotes")]
     [InlineData("{'topic': 1}", "records.jsonl:2: invalid JSON (column 2: ''' is an invalid start")]
     [InlineData("{\"名\": x}", "records.jsonl:2: invalid JSON (column 7: 'x'")]
@@ -158,19 +130,11 @@ public sealed class SavedFileTests : IDisposable
             "records.jsonl:2: invalid JSON (line 3, column 1: '{' is invalid after a value");
 
     [Theory]
-    [InlineData("{ “topics”： { “T”： {} }， “modules”: { “m”: { “topics”: [“T”], }, }, }")]
-    [InlineData("\uFEFF\uFEFF{\u00A0\"topics\": { \"T\":\u3000{} },\u2028 \"modules\": { \"m\": { \"topics\": [\"T\"] } } // “so\u2029\n}")]
-    [InlineData("｛ \"topics\": { \"T\": {} }, /* ，“ \u2028 */ \"modules\": { \"m\": { \"topics\": ［\"T\"］ } } ｝")]
-    public void A_configuration_may_contain_typographic_and_full_width_punctuation(string text) =>
-        PipelineFiles.Check(text).ExitCode.ShouldBe(0, PipelineFiles.Check(text).Error);
-
-    [Fact]
-    public void Strings_keep_their_quotes_and_whitespace()
-    {
-        const string text = "{\"a\": \"“ ”，\u3000\uFEFF\\\"：\", \"b\": [1,]}";
-        Analytics.Actors.Node.Texts.JsonNormalizer.Normalize(text).ShouldBe(text);
-        Analytics.Actors.Node.Texts.JsonNormalizer.Normalize(text, isSequence: true).ShouldBe(text.Replace("[1,]", "[1 ]", StringComparison.Ordinal));
-    }
+    [InlineData("{ “topics”: {} }", "typographic quotes")]
+    [InlineData("{\u00A0\"topics\": {} }", "U+00A0")]
+    [InlineData("｛ \"topics\": {} ｝", "U+FF5B")]
+    public void A_configuration_with_other_punctuation_is_refused_with_its_cause(string text, string cause) =>
+        PipelineFiles.Check(text).Error.ShouldContain(cause);
 
     [Theory, MemberData(nameof(CertainWays))]
     public void A_nodes_configuration_is_read_as_it_was_saved(string way)
@@ -192,7 +156,7 @@ public sealed class SavedFileTests : IDisposable
     [InlineData("\"time\"\t\"x\"\n\"2023-04-01 00:00:00\"\t\"5\"\n\n2023-04-01 01:00:00\t6", "utf-8 bom")]
     [InlineData("time,x\r2023-04-01 00:00:00,5\r2023-04-01 01:00:00,6\r", "utf-8")]
     [InlineData("time,x\n2023-04-01 00:00:00,5\n\uFEFFtime,x\n2023-04-01 01:00:00,6\n,,,\n", "utf-8")]
-    [InlineData("\n站,x\n2023-04-01 00:00:00,5\n2023-04-01 01:00:00,6\n", "utf-16")]
+    [InlineData("\n站,x\n2023-04-01 00:00:00,5\n2023-04-01 01:00:00,6\n", "utf-16 bom")]
     [InlineData("  \n,,\ntime;x;note\n2023-04-01 00:00:00;5;7\" screen\n,,,\n2023-04-01 01:00:00;6;\n", "utf-8")]
     [InlineData("sep=;\ntime;x\n2023-04-01 00:00:00;5\n2023-04-01 01:00:00;6\n", "utf-8")]
     public void Measurements_are_read_as_a_spreadsheet_saves_them(string text, string way)
@@ -211,7 +175,7 @@ public sealed class SavedFileTests : IDisposable
     {
         Write("plain.csv", Encoding.GetEncoding("gbk").GetBytes("time,x\n2023,深圳站\n"));
         Should.Throw<BadArgumentsException>(() => new DataSetTable(folder.FullName, "plain.csv")).Message.ShouldContain(
-            "(line 2, column 6). Save the file as UTF-8. Cause: the text is not UTF-8 and appears to be GBK");
+            "(line 2, column 6). Save the file as UTF-8. Cause: the text is not UTF-8");
     }
 
     private static string Record(int offset, string station) =>
@@ -251,7 +215,7 @@ public sealed class SavedFileTests : IDisposable
 
         var encoding = Encoding.GetEncoding(way.Split(' ')[0]);
         return way.EndsWith("bom", StringComparison.Ordinal)
-            ? [.. way.StartsWith("gb", StringComparison.Ordinal) ? [0x84, 0x31, 0x95, 0x33] : encoding.GetPreamble(), .. encoding.GetBytes(text)]
+            ? [.. encoding.GetPreamble(), .. encoding.GetBytes(text)]
             : encoding.GetBytes(text);
     }
 }

@@ -50,12 +50,12 @@ public sealed class StreamingTests
     public void Chunks_decode_to_the_whole_text(string name, string lineEnd)
     {
         var text = string.Concat(Enumerable.Range(0, 40_000).Select(index => $"{index},上海\u0A0D,Münster{lineEnd}"));
-        foreach (var mark in name == "utf-32" ? ["\uFEFF"] : (string[])["\uFEFF", ""])
+        foreach (var mark in (string[])["\uFEFF", ""])
         {
             var bytes = Encoding.GetEncoding(name).GetBytes(mark + text);
-            var chunks = TextChunks.Read(new MemoryStream(bytes), null, TextLimit.Value).ToList();
-            chunks.Count.ShouldBeGreaterThan(5);
-            (string.Concat(chunks) == UserFile.Text(bytes)).ShouldBeTrue();
+            var chunks = UserFile.ReadChunks(new MemoryStream(bytes), mark == "" ? name : null, TextLimit.Value).ToList();
+            chunks.Count.ShouldBeGreaterThan(4);
+            (string.Concat(chunks) == (lineEnd == "\r" ? text.Replace('\r', '\n') : text)).ShouldBeTrue();
         }
     }
 
@@ -63,19 +63,7 @@ public sealed class StreamingTests
     public void An_invalid_byte_in_a_later_chunk_is_reported_with_its_line()
     {
         byte[] bytes = [.. Encoding.ASCII.GetBytes(string.Concat(Enumerable.Repeat("0123456789\n", 90_000))), (byte)'M', 0xFC, (byte)'n'];
-        Should.Throw<NotReadableException>(() => TextChunks.Read(new MemoryStream(bytes), null, TextLimit.Value).Count()).Location.ShouldBe("line 90001, column 2");
-    }
-
-    [Fact]
-    public void Values_and_comments_may_span_chunks()
-    {
-        const string Text = "{\"a\": 1},\n/* {\n\" */ {\n “b”： [1,\n2,\n],\n}\n// x\n{\"c\": \"}\"}\n[\n3]";
-        var lines = Text.Split('\n').Select(line => $"{line}\n").ToList();
-        for (var size = 1; size < lines.Count; size++)
-        {
-            string.Concat(JsonNormalizer.NormalizeSequence(lines.Chunk(size).Select(chunk => string.Concat(chunk)), TextLimit.Value))
-                .ShouldBe(JsonNormalizer.Normalize($"{Text}\n", isSequence: true));
-        }
+        Should.Throw<NotReadableException>(() => UserFile.ReadChunks(new MemoryStream(bytes), null, TextLimit.Value).Count()).Location.ShouldBe("line 90001, column 2");
     }
 
     [Theory]
@@ -84,10 +72,10 @@ public sealed class StreamingTests
     public void A_line_is_read_up_to_the_limit_and_an_endless_line_is_rejected(string name)
     {
         var encoding = Encoding.GetEncoding(name);
-        var longest = $"a\n{new string('x', Limit.BytesMax / encoding.GetByteCount("x"))}\nb";
-        (string.Concat(TextChunks.Read(new MemoryStream(encoding.GetBytes(longest)), null, Limit)) == longest).ShouldBeTrue();
+        var longest = $"a\n{new string('x', Limit.BytesMax)}\nb";
+        (string.Concat(UserFile.ReadChunks(new MemoryStream(encoding.GetBytes(longest)), name, Limit)) == longest).ShouldBeTrue();
         using var endless = new ChunkStream(Endless("a\n", "x").Select(encoding.GetBytes));
-        var refused = Should.Throw<NotReadableException>(() => TextChunks.Read(endless, null, Limit).Count());
+        var refused = Should.Throw<NotReadableException>(() => UserFile.ReadChunks(endless, name, Limit).Count());
         (refused.Line, refused.Message).ShouldBe((2, Limit.Problem));
     }
 
@@ -98,7 +86,6 @@ public sealed class StreamingTests
     {
         using var input = new ChunkStream(Endless(beginning, repeated).Select(Encoding.UTF8.GetBytes));
         Should.Throw<TraceInputException>(() => new JsonValues(input, "in", "", Limit).Values().Count()).Message.ShouldBe($"in:2: {Limit.Problem}");
-        Should.Throw<NotReadableException>(() => JsonNormalizer.NormalizeSequence(Endless(beginning, repeated), Limit).Count()).Line.ShouldBe(2);
     }
 
     [Fact]
