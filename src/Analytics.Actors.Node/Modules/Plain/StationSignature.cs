@@ -12,8 +12,6 @@ internal sealed class StationSignature
 {
     private const int None = -1;
 
-    private readonly bool assignsState;
-
     /// <exception cref="ModuleLoadException">The signature is not valid.</exception>
     public StationSignature(PlainMethod method, bool isVectorized)
     {
@@ -38,7 +36,6 @@ internal sealed class StationSignature
             else if (isState && State is null && type is not null)
             {
                 StatePosition = parameter.Position;
-                assignsState = ParameterAssignments.Exist(parameter);
                 State = new PlainState(type, canBeReplaced: isVectorized && !parameter.ParameterType.Name.StartsWith("IReadOnly", StringComparison.Ordinal));
             }
             else if (type is not null)
@@ -99,8 +96,6 @@ internal sealed class StationSignature
     {
         if (!result.State.IsEmpty)
             throw new ModuleCallException("the method has a parameter \"state\", and also returns a ModuleResult with a state. Use only one of them");
-        if (assignsState)
-            ModuleScope.Current?.Lost("state", "is assigned in the method, but the node saves only the object that it has passed. Change its members instead");
         return result.WithState(State!.Write(state));
     }
 

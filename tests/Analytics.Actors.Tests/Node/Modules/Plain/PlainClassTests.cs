@@ -140,17 +140,6 @@ public sealed class PlainClassTests
             (await Should.ThrowAsync<ModuleCallException>(module.CallAsync(Input("{'kw':1}", state), default).AsTask())).Message;
     }
 
-    [Theory]
-    [InlineData(typeof(Resets), true)]
-    [InlineData(typeof(ResetsLater), true)]
-    [InlineData(typeof(Counter), false)]
-    [InlineData(typeof(Averages), false)]
-    public async Task An_assignment_to_the_state_is_a_warning(Type type, bool isAssigned)
-    {
-        await Logged(Activator.CreateInstance(type)!).CallAsync(Input("{'kw':1}"), default);
-        warnings.Select(text => text.Contains("state is assigned", StringComparison.Ordinal)).ShouldBe(isAssigned ? [true] : []);
-    }
-
     [Fact]
     public async Task A_state_keeps_NaN_and_omits_its_computed_properties()
     {
@@ -241,24 +230,6 @@ public sealed class PlainClassTests
         {
             state.Seen.Add(input.Kw);
             return new(state.Seen.Max(kw => kw - state.Mean));
-        }
-    }
-
-    public sealed class Resets
-    {
-        public Totals Call(Reading input, Totals state)
-        {
-            if (input.Kw == 0) state = new();
-            return state;
-        }
-    }
-
-    public sealed class ResetsLater
-    {
-        public async Task<Totals> CallAsync(Reading input, Totals state)
-        {
-            if (await Task.FromResult(input.Kw == 0)) state = new();
-            return state;
         }
     }
 
