@@ -178,7 +178,6 @@ public class DemoTests
     [InlineData("demo --stations 0", "--stations 0")]
     [InlineData("demo --nodes 0", "--nodes 0")]
     [InlineData("demo --port 70000", "--port 70000")]
-    [InlineData("demo --nodes 2 --fault drop=1", "--fault drop=1")]
     [InlineData("demo --stations many", "many")]
     [InlineData("demo --fault drop", "--fault drop")]
     [InlineData("demo --fault dup=x", "--fault dup=x")]

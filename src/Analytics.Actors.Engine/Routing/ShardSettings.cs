@@ -155,12 +155,6 @@ internal sealed record ShardSettings
     /// </summary>
     public bool DivertsViewItems { get; init; }
 
-    /// <summary>
-    /// Returns how often a station event is applied. Self-tests use it to drop (0) or duplicate (2) a record after deduplication, to verify
-    /// that the checks detect the fault. Null in all other uses, which applies each event once.
-    /// </summary>
-    public Func<SourcePartition, EventOffset, int>? ApplyTimes { get; init; }
-
     /// <summary>See <see cref="Shards.Deduplicator.EventsLog"/>.</summary>
     public string EventsTopic => EventsTopicOf(Group);
     public string BatchTopic => BatchTopicOf(Group);

@@ -78,8 +78,7 @@ internal sealed class EventDispatcher(
             {
                 TraceParent = record.TraceParent, IsWarm = record.IsWarm,
             };
-            var times = TimesOf(source.Source, place);
-            for (var time = 0; time < times; time++) ApplyToStation(source.Topic, station, arrived, dedup, nowMs);
+            ApplyToStation(source.Topic, station, arrived, dedup, nowMs);
             turn.Step();
         }
 
@@ -123,8 +122,7 @@ internal sealed class EventDispatcher(
                 source, place, timeMs, routed.Items.MemoryOf(routedEvent.Items), BatchesOf(routed, record, routedEvent),
                 routed.ItemIndexes.MemoryOf(routedEvent.ItemIndexes),
                 record.Replay) { IsOfKey = routedEvent.OfKey, TraceParent = record.TraceParent, IsReprocessed = isReprocessed, IsWarm = record.IsWarm };
-            var times = routedEvent.Rejected is null ? TimesOf(source, place) : 1;
-            for (var time = 0; time < times; time++) Apply(record, routedEvent, owners[index], arrived, dedup, nowMs);
+            Apply(record, routedEvent, owners[index], arrived, dedup, nowMs);
             turn.Step();
             if (timeMs != record.TimestampMs && routedEvent.Rejected is null && (!record.Global || outputs.Shard.Value == 0))
                 outputs.Raise(new WarningsRaised(outputs.Shard, IdOf(routedEvent), arrived.Source.Topic, new WindowWarnings { Timestamp = 1 }));
@@ -282,8 +280,6 @@ internal sealed class EventDispatcher(
         applied?.Count += 1;
         if (settings.DetailedEvents) outputs.Raise(new EventApplied(outputs.Shard, station, arrived.Source, arrived.Place, isRemoval));
     }
-
-    private int TimesOf(SourcePartition source, EventOffset place) => settings.ApplyTimes is { } chosen ? chosen(source, place) : 1;
 
     // Producers set Kafka timestamps, so an implausible one is replaced by the arrival time. An item with its own time field keeps that time.
     private long TimeOf(string name, long timestamp, long nowMs) =>

@@ -50,9 +50,6 @@ internal sealed record NodeDependencies
     /// <summary>A callback that adds extensions, actors or Akka settings to the cluster's actor system.</summary>
     public Action<AkkaConfigurationBuilder>? Akka { get; init; }
 
-    /// <summary>See <see cref="ShardSettings.ApplyTimes"/>.</summary>
-    public Func<SourcePartition, EventOffset, int>? ApplyTimes { get; init; }
-
     /// <summary>If true, sources are read only up to the position of the most advanced shard. See <see cref="Resharder"/>.</summary>
     public bool AlignsShards { get; init; }
 }

@@ -226,7 +226,6 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         PassivateAfterMs = (long)options.Limits.PassivateAfter.TotalMilliseconds,
         ArrivalsMax = options.Limits.MailboxMessages,
         ArrivalBytesMax = options.Limits.MailboxBytes,
-        ApplyTimes = dependencies.ApplyTimes,
         ReportsLogEnds = true,
         IsExactlyOnce = options.Kafka.ExactlyOnce,
     };

@@ -13,6 +13,7 @@ using Analytics.Actors.Tool.Cli.Processes;
 using Analytics.Actors.Tool.Cli.Topics;
 using Analytics.Actors.Tool.Demo;
 using Analytics.Actors.Tool.Demo.Ocpp;
+using Analytics.Actors.Tool.Demo.Verification;
 using Analytics.Actors.Tool.RecordFiles;
 using Analytics.Actors.Tool.Reporting.Fleet;
 using Analytics.Actors.Tool.Terminal;
@@ -163,7 +164,7 @@ internal static class CommandRoot
         var report = new Option<string?>("--report") { Description = "Write the report to this file as JSON.", HelpName = "FILE" };
         var fault = new Option<string?>("--fault")
         {
-            Description = "Drop or duplicate N records inside the node, to verify that the report detects it.",
+            Description = "Change the node's checksums as if it had dropped or duplicated N records, to verify that the report detects it.",
             HelpName = "drop=N,dup=N",
         };
         var pipeline = PipelineOption();
@@ -193,11 +194,8 @@ internal static class CommandRoot
             var pipelineFile = isOcpp ? OcppDemo.PipelineFile : parse.GetValue(pipeline);
             OptionRange.Require("--nodes", parse.GetValue(nodes), 8);
             OptionRange.Require("--port", parse.GetValue(port), ushort.MaxValue);
-            if (parse.GetValue(nodes) > 1 && parse.GetValue(fault) is { } planted)
-                throw new BadArgumentsException(
-                    $"--fault {planted} requires a single node that runs inside the demo process. Remove --nodes.");
             CheckFleet(parse.GetValue(stations), parse.GetValue(rate));
-            var (drop, duplicate) = Faults(parse.GetValue(fault));
+            var faults = Faults(parse.GetValue(fault));
             var chosen = InputFiles.Pipeline(pipelineFile);
             if (!isOcpp && parse.GetValue(data) is null) DemoRunner.RequireSimulatedTopics(chosen, pipelineFile ?? InputFiles.DefaultPipeline);
             var runner = new DemoRunner(
@@ -210,8 +208,7 @@ internal static class CommandRoot
                     Records = parse.GetValue(data) is { } directory
                         ? workshop.Measurements(directory, parse.GetValue(duration), chosen.TimeZone) : null,
                     Report = parse.GetValue(report),
-                    Drop = drop,
-                    Duplicate = duplicate,
+                    Faults = faults,
                     Seed = parse.GetValue(seed),
                     Keep = parse.GetValue(keep),
                     Nodes = parse.GetValue(nodes),
@@ -539,7 +536,7 @@ internal static class CommandRoot
         return default;
     }
 
-    private static (int Drop, int Duplicate) Faults(string? text)
+    private static InjectedFaults Faults(string? text)
     {
         var drop = 0;
         var duplicate = 0;
@@ -557,6 +554,6 @@ internal static class CommandRoot
             else duplicate = count;
         }
 
-        return (drop, duplicate);
+        return new InjectedFaults(drop, duplicate);
     }
 }

@@ -1,5 +1,6 @@
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tool.Demo.Fleet;
+using Analytics.Actors.Tool.Demo.Verification;
 
 namespace Analytics.Actors.Tool.Demo;
 
@@ -27,9 +28,7 @@ internal sealed record DemoOptions
     /// <summary>The report file, or null to write none.</summary>
     public string? Report { get; init; }
 
-    /// <summary>The number of station events that the node deliberately drops. <see cref="Duplicate"/> is the number that it applies twice.</summary>
-    public int Drop { get; init; }
-    public int Duplicate { get; init; }
+    public InjectedFaults Faults { get; init; }
     public int Seed { get; init; } = 1;
 
     /// <summary>The number of nodes. With more than one, each runs in its own process.</summary>

@@ -86,7 +86,7 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
     private async Task<int> RunStationsAsync(DemoBroker broker, IDemoCluster cluster, CancellationToken cancellation)
     {
         var sources = broker.SourcePartitions.Keys.ToHashSet(StringComparer.Ordinal);
-        var ledger = new DemoLedger(broker.Pipeline, broker.Shards) { IsExactlyOnce = options.IsExactlyOnce };
+        var ledger = new DemoLedger(broker.Pipeline, broker.Shards) { IsExactlyOnce = options.IsExactlyOnce, Injected = options.Faults };
         await using var view = new DemoView(cluster, ledger.Progress, broker.Pipeline, options.Duration);
         if (options.Records is null) await output.WriteLineAsync("Some records are invalid on purpose, so dead letters are expected.").ConfigureAwait(false);
         await output.WriteLineAsync($"The first {DemoReport.SteadyFromSecond} s are warm-up. Their latency is reported separately.").ConfigureAwait(false);
@@ -123,7 +123,7 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
         further.Add(new LedgerCheck(
             "all uploads and dead letters were readable", readBack.Failures.Count == 0, string.Join("; ", readBack.Failures)));
         further.Add(new LedgerCheck(
-            "no record was lost before reaching its shard", counters.Missing == 0 || options.Drop > 0, $"{counters.Missing} missing"));
+            "no record was lost before reaching its shard", counters.Missing == 0, $"{counters.Missing} missing"));
         further.Add(new LedgerCheck(
             "late results occurred only with timed-out batches", ledger.LateOutcomes == 0 || counters.BatchesTimedOut > 0,
             $"{ledger.LateOutcomes} late, {counters.BatchesTimedOut} timed out"));
@@ -144,7 +144,7 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
         return report.ExitCode;
     }
 
-    // A single node runs in the demo's process, where faults can be injected. Several nodes run as child processes of the same program.
+    // A single node runs in the demo's process. Several nodes run as child processes of the same program.
     private async Task<IDemoCluster> ClusterAsync(
         string directory, DemoBroker broker, SqliteCheckpointStore store, ILoggerFactory logging, CancellationToken cancellation)
     {
@@ -165,14 +165,8 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
         }
 
         var plan = NodePlan.Of(NodeConfiguration.Read(files[0], new Dictionary<string, string>(), []));
-        var faults = new FaultInjector(options.Drop, options.Duplicate,
-            topic => ocpp is not null
-                ? topic == ocpp.Topic : broker.Pipeline.FindKafkaTopic(topic) is { OutputOf: null, Scope: not TopicScope.Global });
         var dependencies = plan.Dependencies(store, logging);
-        var node = new NodeHost(plan.Options, (ocpp?.RecordInputs(dependencies) ?? dependencies) with
-        {
-            ApplyTimes = options.Drop + options.Duplicate > 0 ? faults.Times : null,
-        });
+        var node = new NodeHost(plan.Options, ocpp?.RecordInputs(dependencies) ?? dependencies);
         var server = new NodeServer(node, logging);
         await server.StartAsync(cancellation).ConfigureAwait(false);
         return new DemoNode(node, server);

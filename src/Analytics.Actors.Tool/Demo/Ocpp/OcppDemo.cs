@@ -60,7 +60,7 @@ internal sealed class OcppDemo(DemoOptions options, PipelineConfiguration pipeli
         await producer.PrepareAsync(broker.SourcePartitions.Keys, DemoRunner.PrepareLimit).ConfigureAwait(false);
 
         var fleet = new ChargerFleet(Topic, options.Stations, options.Seed, pipeline.TimeZone, DemoFeed.NowMs);
-        var run = new Run(cluster, fleet, new OcppFeed(producer, cluster, Topic, options.Drop), outputs, view, Stopwatch.StartNew());
+        var run = new Run(cluster, fleet, new OcppFeed(producer, cluster, Topic, options.Faults), outputs, view, Stopwatch.StartNew());
         List<string> unfinished = [];
         try
         {

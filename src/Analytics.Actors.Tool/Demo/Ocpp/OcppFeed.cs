@@ -11,8 +11,7 @@ namespace Analytics.Actors.Tool.Demo.Ocpp;
 /// because the embedded broker discards old records.
 /// </summary>
 /// <param name="topic">The topic of the frames.</param>
-/// <param name="drop">The maximum number of frames that the node drops on purpose.</param>
-internal sealed class OcppFeed(StationProducer producer, IDemoCluster cluster, string topic, int drop)
+internal sealed class OcppFeed(StationProducer producer, IDemoCluster cluster, string topic, InjectedFaults injected)
 {
     // A frame has less than 1 KB on average, and the embedded broker retains 5 MB per partition.
     private const int BacklogMax = 1_000, CheckEvery = 250;
@@ -51,9 +50,11 @@ internal sealed class OcppFeed(StationProducer producer, IDemoCluster cluster, s
     /// <summary>Describes the partitions whose frames were not applied exactly once.</summary>
     public async Task<IReadOnlyList<string>> DifferencesAsync()
     {
-        var applied = (await AppliedAsync().ConfigureAwait(false)).ToLookup(mark => mark.Partition);
+        var applied = (await AppliedAsync().ConfigureAwait(false))
+            .AggregateBy(mark => mark.Partition, default(EventChecksum), Add).ToDictionary();
+        injected.ApplyTo(applied, partition => Enumerable.Range(0, (int)applied[partition].Count).Select(offset => new EventOffset(offset, 0, 0)));
         return [.. acknowledged.OrderBy(sent => sent.Key)
-            .Select(sent => (Partition: sent.Key, Sent: sent.Value, Applied: applied[sent.Key].Aggregate(default(EventChecksum), Add)))
+            .Select(sent => (Partition: sent.Key, Sent: sent.Value, Applied: applied.GetValueOrDefault(sent.Key)))
             .Where(both => both.Sent != both.Applied)
             .Select(both => $"{topic} partition {both.Partition} has {both.Sent.Count} frames, but the node applied "
                 + (both.Sent.Count == both.Applied.Count ? "a different set of frames" : $"{both.Applied.Count}"))];
@@ -76,7 +77,7 @@ internal sealed class OcppFeed(StationProducer producer, IDemoCluster cluster, s
             cancellation.ThrowIfCancellationRequested();
             var applied = (await AppliedAsync().ConfigureAwait(false)).Sum(mark => mark.Count);
             var open = (await cluster.ReadAsync().ConfigureAwait(false)).OpenBatchesByModule.Values.Sum();
-            if (Frames - FaultInjector.DroppedOf(Frames, drop) - applied <= backlogMax && open <= OpenBatchesMax) return;
+            if (Frames - applied <= backlogMax && open <= OpenBatchesMax) return;
             monitor.Observe(applied, $"the node applied only {applied} of {Frames} frames, and has {open} open batches");
             await Task.Delay(20, cancellation).ConfigureAwait(false);
         }

@@ -65,6 +65,8 @@ internal sealed class DemoLedger
     /// <summary>True if a repeated output is a fault. Otherwise it is dropped by its origin, as a consumer would drop it.</summary>
     public bool IsExactlyOnce { get; init; }
 
+    public InjectedFaults Injected { get; init; }
+
     /// <summary>How long records and outputs are kept, in milliseconds.</summary>
     public long KeepMs { get; init; } = 600_000;
 
@@ -302,6 +304,7 @@ internal sealed class DemoLedger
         lock (gate)
         {
             var applied = ChecksumComparison.Sum(checksums, IsSource);
+            Injected.ApplyTo(applied, key => PlacesOf(key).Places);
             var differences = ChecksumComparison.Compare(expected, applied, PlacesOf);
             var deadLetters = DeadLetterComparison.Compare(deadLettersExpected, deadLettersRead);
             foreach (var (batchId, uploads) in waiting)

@@ -2,6 +2,8 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Engine.Shards;
+using Analytics.Actors.Tests.Core.Pipeline;
+using Analytics.Actors.Tests.Support;
 using static Analytics.Actors.Tests.Engine.SmallPipelines;
 
 namespace Analytics.Actors.Tests.Engine.Nodes;
@@ -15,11 +17,8 @@ public class ShardFailureTests
     public void A_failure_during_a_record_stops_its_shard_which_retries_ever_more_rarely_and_loses_nothing()
     {
         var isBroken = true;
-        var node = new CoreNode(OneModule(), new CoreNodeOptions
-        {
-            Shards = 4, ExpectsFailures = true,
-            Adjust = settings => settings with { ApplyTimes = (_, place) => isBroken && place.Index == 1 ? throw new InvalidOperationException("broken") : 1 },
-        });
+        CoreNode node = null!;
+        node = BreakingNode(shards: 4, () => isBroken && node.Core.CurrentShard == new ShardId(1));
         var epochs = node.Core.Running.ToDictionary(shard => shard.Id, shard => shard.Epoch);
 
         node.Produce(Meters, Values(1, Stations));
@@ -43,11 +42,7 @@ public class ShardFailureTests
     public void The_pause_is_short_again_after_a_long_run_even_if_the_clock_was_set_back()
     {
         var isBroken = true;
-        var node = new CoreNode(OneModule(), new CoreNodeOptions
-        {
-            ExpectsFailures = true,
-            Adjust = settings => settings with { ApplyTimes = (_, _) => isBroken ? throw new InvalidOperationException("broken") : 1 },
-        });
+        var node = BreakingNode(shards: 1, () => isBroken);
         node.Produce(Meters, Values(1, "S1"));
         node.Advance(600_000);
         isBroken = false;
@@ -101,4 +96,13 @@ public class ShardFailureTests
     }
 
     private sealed record Unknown : NodeMessage;
+
+    private static CoreNode BreakingNode(int shards, Func<bool> isBroken)
+    {
+        var pipeline = Tripwire.In(PipelineFiles.Valid(OneModule()), () =>
+        {
+            if (isBroken()) throw new InvalidOperationException("broken");
+        });
+        return new CoreNode(pipeline, new CoreNodeOptions { Shards = shards, ExpectsFailures = true });
+    }
 }

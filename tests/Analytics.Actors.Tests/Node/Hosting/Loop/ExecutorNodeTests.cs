@@ -15,6 +15,7 @@ using Analytics.Actors.Tests.Core.Pipeline;
 using Analytics.Actors.Tests.Engine;
 using Analytics.Actors.Tests.Kafka;
 using Analytics.Actors.Tests.Node.Http;
+using Analytics.Actors.Tests.Support;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
 
 namespace Analytics.Actors.Tests.Node.Hosting.Loop;
@@ -126,7 +127,7 @@ public sealed class ExecutorNodeTests : IDisposable
         var watchdog = new FakeTimeProvider();
         var applied = 0;
         using var committed = new ManualResetEventSlim();
-        await using var node = await StartAsync(broker, 1, parts => parts with { WatchdogTime = watchdog, ApplyTimes = (_, _) => ApplySlowly() }, Echo);
+        await using var node = await StartAsync(broker, 1, parts => parts with { WatchdogTime = watchdog, Pipeline = Tripwire.In(Pipeline, ApplySlowly) }, Echo);
         await using var platform = new Platform(broker, Pipeline);
         for (var record = 0; record < Records; record++) await platform.SendAsync(Meters, SmallPipelines.Values(record, "S1"));
 
@@ -138,12 +139,11 @@ public sealed class ExecutorNodeTests : IDisposable
         appliedAtCommit.ShouldBeLessThan(Records);
         node.Host.FailureReason.ShouldBeNull();
 
-        int ApplySlowly()
+        void ApplySlowly()
         {
             Interlocked.Increment(ref applied);
             watchdog.Advance(TimeSpan.FromSeconds(1));
             committed.Wait(TimeSpan.FromMilliseconds(110 * applied));
-            return 1;
         }
     }
 
@@ -153,7 +153,7 @@ public sealed class ExecutorNodeTests : IDisposable
         using var hold = new ManualResetEventSlim();
         var hanging = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var watchdog = new FakeTimeProvider();
-        await using var node = await StartAsync(broker, 3, parts => parts with { WatchdogTime = watchdog, ApplyTimes = (_, _) => Hang() }, Echo);
+        await using var node = await StartAsync(broker, 3, parts => parts with { WatchdogTime = watchdog, Pipeline = Tripwire.In(Pipeline, Hang) }, Echo);
         try
         {
             var router = node.Host.Running!.Shards;
@@ -189,11 +189,10 @@ public sealed class ExecutorNodeTests : IDisposable
             hold.Set();
         }
 
-        int Hang()
+        void Hang()
         {
             hanging.TrySetResult();
             hang(hold);
-            return 1;
         }
     }
 
