@@ -1,6 +1,8 @@
+using Analytics.Actors.Benchmarks.Feeds;
 using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Storage.Sqlite;
+using Analytics.Actors.Tool.Demo.Fleet;
 using Analytics.Actors.Workshop.Bench.InProcess;
 using Analytics.Actors.Workshop.Bench.Workloads;
 using BenchmarkDotNet.Attributes;
@@ -13,7 +15,12 @@ public class RecordBenchmarks
 {
     private const int Records = 10_000, Splits = 2_000;
 
-    private readonly List<byte[]> orders = DecodeScenario.Orders(new MixWorkload(), Records);
+    private readonly List<byte[]> orders =
+    [
+        .. Enumerable.InfiniteSequence(0L, 1).Select(new MixWorkload().At).Where(record => record.Topic == ScheduleTopics.CarOrder)
+            .Take(Records).Select(record => record.Value),
+    ];
+
     private HotPath split = null!, keyed = null!, keyed64 = null!, routed = null!;
 
     [GlobalSetup(Target = nameof(Split))]
@@ -32,7 +39,7 @@ public class RecordBenchmarks
     public double PlainDecode()
     {
         var power = 0.0;
-        foreach (var order in orders) power += Workshop.Bench.InProcess.PlainDecode.Order(order).OutputPower;
+        foreach (var order in orders) power += Feeds.PlainDecode.Order(order).OutputPower;
         return power;
     }
 
@@ -64,7 +71,7 @@ public class GridBenchmarks
     public double PlainDecode()
     {
         var power = 0.0;
-        foreach (var value in pushes) power += Workshop.Bench.InProcess.PlainDecode.Numbers(value);
+        foreach (var value in pushes) power += Feeds.PlainDecode.Numbers(value);
         return power;
     }
 

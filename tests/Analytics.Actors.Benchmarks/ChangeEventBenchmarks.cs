@@ -1,4 +1,5 @@
 using System.Text;
+using Analytics.Actors.Benchmarks.Feeds;
 using Analytics.Actors.Workshop.Bench.InProcess;
 using Analytics.Actors.Workshop.Bench.Workloads;
 using BenchmarkDotNet.Attributes;

@@ -1,6 +1,8 @@
+using Analytics.Actors.Benchmarks.Feeds;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Engine.Shards;
+using Analytics.Actors.Tool.Demo.Fleet;
 using Analytics.Actors.Workshop.Bench.InProcess;
 using Analytics.Actors.Workshop.Bench.Workloads;
 
@@ -102,10 +104,21 @@ internal abstract class HotPath(string name, double bytesMax, int operations)
             var workload = new GridWorkload(50);
             ring = new RecordRing(workload, 1 + workload.Stations, 2 * workload.Stations, 4, perRun: 10);
             clock = new SteppedClock(ring.LastMs + 3_600_000, recordsPerMs: 1);
-            core = new CoreDriver(GridScenario.GridOnly(workload), clock.NowMs, new CoreDriverOptions { Shards = 4 });
+            core = new CoreDriver(WithoutModules(workload), clock.NowMs, new CoreDriverOptions { Shards = 4 });
         }
 
         public override void Run() => ring.Read(core, Operations, clock);
+
+        // Without a module, no input is shaped.
+        private static PipelineConfiguration WithoutModules(GridWorkload workload)
+        {
+            var all = workload.Configuration(keyed: true);
+            return all with
+            {
+                Topics = all.Topics.Where(topic => topic.Key == ScheduleTopics.RealtimeData).ToDictionary(),
+                Modules = new Dictionary<string, ModuleConfiguration>(),
+            };
+        }
     }
 
     /// <summary>Builds a load_prediction input, either after a push or after a change of only the parameters.</summary>

@@ -1,4 +1,5 @@
 using System.Text;
+using Analytics.Actors.Benchmarks.Feeds;
 using Analytics.Actors.Charging;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;

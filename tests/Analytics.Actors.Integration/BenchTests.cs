@@ -15,21 +15,10 @@ public class BenchTests
 
     [Theory]
     [InlineData("mix", "keyed; keyed, processor; not keyed; not keyed, against consume; not keyed, processor", "--records", "4000", "--stations", "50")]
-    [InlineData("pushes", "keyed; keyed, processor; not keyed; not keyed, against consume; not keyed, processor", "--records", "1000", "--stations", "500")]
-    [InlineData("ocpp", "keyed, processor; not keyed, processor", "--records", "6000", "--stations", "10")]
-    [InlineData("uc2", "keyed; keyed, processor", "--records", "20000", "--stations", "50")]
-    [InlineData("shuffle", "keyed; keyed, processor; memory", "--records", "2000", "--stations", "500")]
-    [InlineData("checkpoints", "200 stations; 200 stations, memory", "--stations", "200", "--seconds", "1")]
     [InlineData("latency", "keyed, p50; keyed, p99; keyed, p99.9; keyed, load; keyed, maximum; keyed, processor; "
         + "not keyed, p50; not keyed, p99; not keyed, p99.9; not keyed, load; not keyed, maximum; not keyed, processor", "--records",
         "1000", "--stations", "50", "--seconds", "1")]
     [InlineData("questions", "question, p50; question, p99; record, p50; record, p99; node's processor", "--stations", "50", "--seconds", "1")]
-    [InlineData("restart", "100 stations, first record; 100 stations, all shards; 100 stations, slowest takeover", "--stations", "100")]
-    [InlineData("outage", "first success after a reload; first success after the service returns; memory before the outage; memory after two thirds; "
-        + "memory at the end; checkpoint bytes, first third; checkpoint bytes, last third; CPU time of the node and its workers, last third; "
-        + "CPU time without records or an outage", "--stations", "50", "--seconds", "6")]
-    [InlineData("failed-calls", "memory after 25%; store after 25%; memory after 50%; store after 50%; memory after 75%; store after 75%; "
-        + "memory after 100%; store after 100%; budget; kept calls; replay; memory after the replay", "--records", "1000", "--stations", "500")]
     [InlineData("control", "reading to command, p50; reading to command, p99; CPU time under load; CPU time with pending timers; "
         + "CPU time with the same keys and no timers", "--stations", "200", "--records", "2000", "--seconds", "1")]
     [InlineData("rehearsal", "dry run", "--stations", "30")]

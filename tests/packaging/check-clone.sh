@@ -55,7 +55,7 @@ ln -s "$clone/analytics" "$work/path/analytics"
 check "run the demo of the clone through a symbolic link" has passed "$work/path/analytics" "${demo[@]}"
 check "the demo of the clone is precompiled" is_precompiled "$clone/.run/precompiled/Analytics.Actors.Engine.dll"
 check "run the example of the README in the clone" runs_the_readme_example
-check "list the benchmarks of the clone" has shuffle "$work/path/analytics" bench --list
+check "list the benchmarks of the clone" has latency "$work/path/analytics" bench --list
 check "the clone copies data files next to the program" copies_data_files
 check "shell completion in the clone" complete_by "$work/path/analytics"
 cd "$clone" || exit

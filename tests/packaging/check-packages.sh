@@ -141,7 +141,7 @@ check "build and test the sample application against the packages" tests_the_sam
 check "shell completion" complete_by "$work/tools/analytics"
 check "install the workshop tool" install_workshop
 check "the workshop tool has a notice for each library" tool_has_notices analytics.actors.workshop
-check "forward a benchmark to the workshop tool" has "records" analytics bench decode --runs 1
+check "forward a benchmark to the workshop tool" has "allocated" analytics bench counts --cases main --runs 1
 check "use ASP.NET Core MVC in the C# module" use_mvc_in_module
 unset NUGET_PACKAGES
 venv=$work/venv

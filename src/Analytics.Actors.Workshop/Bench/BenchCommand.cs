@@ -39,17 +39,17 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
         var cold = new Option<bool>("--no-warm-up") { Description = "Skip the warm-up and measure from the first run." };
         var bootstrap = BootstrapOption.Create("BENCH_BOOTSTRAP", "an embedded broker");
         var exactlyOnce = ExactlyOnceOption.Create(
-            "Run the nodes with kafka.exactlyOnce, except in the \"wal\" scenario. Kafka Streams then uses transactions too.");
+            "Run the nodes with kafka.exactlyOnce. Kafka Streams then uses transactions too.");
         var program = new Option<FileInfo>("--program")
         {
-            Description = "Installed executable that the \"fleet\", \"kafka-streams\", \"live\", \"restart\" and \"wal\" scenarios measure, "
+            Description = "Installed executable that the \"fleet\", \"kafka-streams\" and \"live\" scenarios measure, "
                 + "and \"scale-out\" for the main job. [default: this program]",
             HelpName = "FILE",
         };
         program.AcceptExistingOnly();
         var postgres = new Option<string>("--postgres")
         {
-            Description = "PostgreSQL database in which \"fleet\", \"history\", \"kafka-streams\", \"live\", \"questions\", \"scale-out\" and \"wal\" "
+            Description = "PostgreSQL database in which \"fleet\", \"kafka-streams\", \"live\", \"questions\" and \"scale-out\" "
                 + "use a temporary schema. [default: SQLite only]",
             HelpName = "URL",
         };
@@ -124,7 +124,7 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
               analytics bench mix --runs 9
               analytics bench latency --seconds 30 --json latency.json
               analytics bench scale-out --cases model-1,model-4
-              analytics bench mix scale --json --check > figures.json
+              analytics bench mix latency --json --check > figures.json
             """);
         return command;
     }

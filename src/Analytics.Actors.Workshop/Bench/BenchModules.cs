@@ -81,17 +81,6 @@ public sealed class PlainFee
     public sealed record Result(double Fee);
 }
 
-/// <summary>The ShuffleBench consumer. Its state is the last record that it received, and every tenth match requests an output.</summary>
-internal sealed class ShuffleConsumer : SynchronousModule
-{
-    private static readonly byte[] Result = """{"matched":1}"""u8.ToArray();
-
-    public override string Name => ShuffleWorkload.Module;
-
-    public override ModuleResult Call(ModuleInput input, CancellationToken cancellation) =>
-        input.GetJson("output").Span.SequenceEqual("true"u8) ? ModuleResult.FromJson(Result) : ModuleResult.Nothing;
-}
-
 /// <summary>A module that does no work, so that a benchmark measures only the overhead of a call.</summary>
 internal sealed class Echo : SynchronousModule
 {
@@ -101,19 +90,4 @@ internal sealed class Echo : SynchronousModule
     public override string Name => ModuleName;
 
     public override ModuleResult Call(ModuleInput input, CancellationToken cancellation) => ModuleResult.FromJson(Result);
-}
-
-/// <summary>A module that receives the grid of a station's last week, checks its size and returns its latest value.</summary>
-internal sealed class GridReader : SynchronousModule
-{
-    public const string ModuleName = "bench_grid";
-
-    public override string Name => ModuleName;
-
-    public override ModuleResult Call(ModuleInput input, CancellationToken cancellation)
-    {
-        if (!input.TryGetSeries("outputPowerPerGunAvg", out var power) || power.Rows != 168 || power.Columns != 8)
-            throw new InvalidOperationException("The input does not contain a grid of 168 hours and 8 connectors.");
-        return ModuleResult.Write(writer => writer.WriteNumber("newest", power[power.Rows - 1, 0]));
-    }
 }

@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Runtime;
 using Analytics.Actors.Tool.Cli.Processes;
 using Analytics.Actors.Tool.Terminal;
-using Analytics.Actors.Workshop.Bench.Allocations;
 
 namespace Analytics.Actors.Workshop.Bench;
 
@@ -33,7 +32,7 @@ internal static class BenchNodeCommand
         while (!stop.IsCancellationRequested && await Task.Run(input.ReadLine, stop).ConfigureAwait(false) is { } line)
         {
             if (!line.StartsWith(Run, StringComparison.Ordinal)) continue;
-            var code = await runNode(line[Run.Length..], new UntilStop(input, output)).ConfigureAwait(false);
+            var code = await runNode(line[Run.Length..], new UntilStop(input)).ConfigureAwait(false);
             if (code != 0) return code;
             // Free the node's memory before the next node starts.
             GCSettings.LargeObjectHeapCompactionMode = GCLargeObjectHeapCompactionMode.CompactOnce;
@@ -46,12 +45,11 @@ internal static class BenchNodeCommand
     }
 
     /// <summary>The standard input of one node. It reports end of input at the stop line, and answers requests for a heap reading.</summary>
-    private sealed class UntilStop(TextReader input, TextWriter output) : TextReader
+    private sealed class UntilStop(TextReader input) : TextReader
     {
         public override string? ReadLine()
         {
             var line = input.ReadLine();
-            if (line == HeapReading.Request) output.WriteLine(HeapReading.Take().ToLine());
             return line == Stop ? null : line;
         }
     }

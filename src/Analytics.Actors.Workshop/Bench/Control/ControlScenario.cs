@@ -5,7 +5,6 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Workshop.Bench.Arrivals;
 using Analytics.Actors.Workshop.Bench.History;
 using Analytics.Actors.Workshop.Bench.Nodes;
-using Analytics.Actors.Workshop.Bench.Outages;
 using Analytics.Actors.Workshop.Bench.Workloads;
 using static System.FormattableString;
 
@@ -150,7 +149,7 @@ internal sealed class ControlScenario : IBenchScenario
         await Task.Delay(duration, cancellation).ConfigureAwait(false);
         return (node.Process.ProcessorSeconds() - before) / duration.TotalSeconds;
 
-        Task AwaitCallsAsync(int calls) => OutageScenario.AwaitAsync(Invariant($"{calls} calls"), async () =>
+        Task AwaitCallsAsync(int calls) => BenchWait.UntilAsync(Invariant($"{calls} calls"), async () =>
             ((long?)(await node.RequestAsync("api/v1/modules", null, cancellation).ConfigureAwait(false))[0]!["calls"]!["nothing"] ?? 0) >= calls,
                 cancellation);
     }

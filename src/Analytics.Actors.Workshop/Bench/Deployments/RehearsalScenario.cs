@@ -4,7 +4,6 @@ using System.Text.Json.Nodes;
 using Analytics.Actors.Tool.Cli;
 using Analytics.Actors.Workshop.Bench.History;
 using Analytics.Actors.Workshop.Bench.Nodes;
-using Analytics.Actors.Workshop.Bench.Outages;
 using static System.FormattableString;
 
 namespace Analytics.Actors.Workshop.Bench.Deployments;
@@ -50,7 +49,7 @@ internal sealed class RehearsalScenario : IBenchScenario
             foreach (var items in records.Select(numbers =>
                 numbers.Select(number => new { stationId = Invariant($"S{number}"), kw = Enumerable.Range(1, 168) })))
                 feed.Send(partitions[0], [], JsonSerializer.SerializeToUtf8Bytes(items));
-            await OutageScenario.AwaitAsync(
+            await BenchWait.UntilAsync(
                 "the live calls", async () => (await node.CountAsync(cancellation).ConfigureAwait(false)).Uploads >= records.Count, cancellation)
                 .ConfigureAwait(false);
 

@@ -13,11 +13,4 @@ internal abstract class InProcessScenario : IBenchScenario
         Task.Factory.StartNew(() => Run(options, progress, cancellation), cancellation, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
     protected abstract IReadOnlyList<BenchFigure> Run(BenchOptions options, IBenchProgress progress, CancellationToken cancellation);
-
-    /// <summary>The scenarios without Kafka that measure a single part of the engine.</summary>
-    public static IReadOnlyList<IBenchScenario> All { get; } =
-    [
-        new DecodeScenario(), new GridScenario(), new InputsScenario(), new MemoryScenario(), new ScaleScenario(), new RecoveryScenario(),
-        new AllocationsScenario(),
-    ];
 }

@@ -49,58 +49,6 @@ internal sealed class Uc2Workload(int stations = 1_000, WorkloadOptions? options
 }
 
 /// <summary>
-/// The ShuffleBench workload. Records have 1,024 bytes, and one fifth of them match one of 1,000,000 consumers, which are modelled as stations. Every
-/// tenth match requests an output. A record without a match names no station but is still parsed.
-/// </summary>
-internal sealed class ShuffleWorkload(int stations = 1_000_000, WorkloadOptions? options = null) : Workload(stations, options ?? new WorkloadOptions())
-{
-    public const string Topic = "SHUFFLE-RECORD", Module = "shuffle_consumer";
-    public const int RecordBytes = 1_024;
-
-    public override string Name => "shuffle";
-
-    public override IReadOnlyList<string> Topics { get; } = [Topic];
-
-    public override WorkloadRecord At(long number)
-    {
-        var timeMs = Options.StartMs + (number / 100);
-        // A matching record has one consumer. The keys of the other records are spread over the partitions in the same way.
-        var station = (int)(Draw(number, 1) % (ulong)Stations);
-        var length = 0;
-        if (number % 5 != 0) Utf8.TryWrite(Text, $$"""{"matches":[],"data":""", out length);
-        else
-        {
-            Utf8.TryWrite(
-                Text, CultureInfo.InvariantCulture,
-                $$"""{"matches":[{"stationId":"{{StationNumber(station)}}","number":{{number}},"output":{{(number % 50 == 0 ? "true" : "false")}}}],"data":""",
-                out length);
-        }
-
-        Text[length++] = (byte)'"';
-        for (var draw = Draw(number, 2); length < RecordBytes - 2; length += 19, draw = Noise.Mix(draw))
-            (draw >> 1).TryFormat(Text.AsSpan(length), out _, "D19", CultureInfo.InvariantCulture);
-        "\"}"u8.CopyTo(Text.AsSpan(RecordBytes - 2));
-        return Record(Topic, StationId(station), timeMs, Text[..RecordBytes]);
-    }
-
-    public override string Pipeline(bool keyed) =>
-        $$"""
-        {
-          "timeZone": "+08:00",
-          "topics": {
-            "{{Topic}}": {
-              "envelope": "matches", "mode": "append", "start": "earliest", "keyed": {{(keyed ? "true" : "false")}},
-              "fields": [{ "from": "number", "type": "number" }, { "from": "output", "type": "boolean" }]
-            }
-          },
-          "modules": {
-            "{{Module}}": { "topics": ["{{Topic}}"], "batch": "none" }
-          }
-        }
-        """;
-}
-
-/// <summary>
 /// A workload of 99-byte meter records with little state, for any number of stations. Each round has exactly one record per station, and the next
 /// round uses a different order.
 /// </summary>

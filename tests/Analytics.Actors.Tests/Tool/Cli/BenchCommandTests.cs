@@ -113,7 +113,7 @@ public sealed class BenchCommandTests
     [Fact]
     public async Task Unreachable_brokers_are_reported_once_and_immediately()
     {
-        var run = await CommandRun.InWorkshopAsync("bench", "mix", "uc2", "--bootstrap", "127.0.0.1:1");
+        var run = await CommandRun.InWorkshopAsync("bench", "mix", "latency", "--bootstrap", "127.0.0.1:1");
         (run.Code, run.Output, run.Error.TrimEnd()).ShouldBe((1, "", "Cannot reach a broker at 127.0.0.1:1: the connection was refused."));
     }
 

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using Analytics.Actors.Benchmarks.Feeds;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Tool.Demo.Fleet;
 using Analytics.Actors.Workshop.Bench.Workloads;
@@ -9,7 +10,7 @@ namespace Analytics.Actors.Tests.Workshop.Bench;
 /// <summary>Checks that the benchmark workloads match their description in the README of the benchmarks.</summary>
 public sealed class WorkloadTests
 {
-    public static TheoryData<string> Names => ["mix", "grid", "uc2", "shuffle", "scale"];
+    public static TheoryData<string> Names => ["mix", "grid", "uc2", "scale"];
 
     private static Workload Of(string name, int seed = 1)
     {
@@ -19,7 +20,6 @@ public sealed class WorkloadTests
             "mix" => new MixWorkload(50, options),
             "grid" => new GridWorkload(3, options),
             "uc2" => new Uc2Workload(50, options),
-            "shuffle" => new ShuffleWorkload(1_000, options),
             _ => new ScaleWorkload(500, options),
         };
     }
@@ -55,20 +55,6 @@ public sealed class WorkloadTests
             workload.Topics.ShouldAllBe(topic => pipeline.Topics[topic].Keyed == (isKeyed && pipeline.Topics[topic].Scope == TopicScope.Station));
             pipeline.Topics.Values.Where(topic => topic.OutputOf is null).ShouldAllBe(topic => topic.Start.Kind == StartKind.Earliest);
         }
-    }
-
-    [Fact]
-    public void An_OCPP_frame_has_five_measurands_and_each_gun_reports_once_per_minute()
-    {
-        var workload = new OcppWorkload(3);
-        var (first, next) = (workload.At(0), workload.At(3 * OcppWorkload.Guns));
-        next.Key.ShouldBe(first.Key);
-        (next.TimestampMs - first.TimestampMs).ShouldBe(60_000);
-        using var frame = JsonDocument.Parse(next.Value);
-        frame.RootElement[2].GetString().ShouldBe("MeterValues");
-        var values = frame.RootElement[3].GetProperty("meterValue")[0].GetProperty("sampledValue");
-        values.EnumerateArray().Select(value => value.GetProperty("measurand").GetString()).Distinct().Count().ShouldBe(5);
-        workload.Configuration(keyed: true).FindKafkaTopic(OcppWorkload.Topic)!.Keyed.ShouldBeTrue();
     }
 
     [Fact]
@@ -114,26 +100,6 @@ public sealed class WorkloadTests
         // An hour has the same values in consecutive records.
         using var before = JsonDocument.Parse(day[^4].Value);
         rows[166].GetRawText().ShouldBe(before.RootElement.GetProperty("realTimeData")[167].GetRawText());
-    }
-
-    [Fact]
-    public void A_fifth_of_the_shuffled_records_match_and_a_tenth_of_those_request_an_output()
-    {
-        var workload = new ShuffleWorkload();
-        var (matches, outputs) = (0, 0);
-        for (var number = 0; number < 1_000; number++)
-        {
-            var record = workload.At(number);
-            record.Value.Length.ShouldBe(1_024);
-            using var json = JsonDocument.Parse(record.Value);
-            foreach (var match in json.RootElement.GetProperty("matches").EnumerateArray())
-            {
-                matches++;
-                if (match.GetProperty("output").GetBoolean()) outputs++;
-            }
-        }
-
-        (matches, outputs).ShouldBe((200, 20));
     }
 
     [Fact]

@@ -1,7 +1,10 @@
 using System.Globalization;
 using System.Text.Unicode;
+using Analytics.Actors.Workshop.Bench;
+using Analytics.Actors.Workshop.Bench.InProcess;
+using Analytics.Actors.Workshop.Bench.Workloads;
 
-namespace Analytics.Actors.Workshop.Bench.Workloads;
+namespace Analytics.Actors.Benchmarks.Feeds;
 
 /// <summary>A workload whose records each produce a module input of about 1 KB.</summary>
 internal sealed class EchoWorkload(int stations) : Workload(stations, new WorkloadOptions())

@@ -5,74 +5,11 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Tool.Demo.Fleet;
+using Analytics.Actors.Workshop.Bench;
+using Analytics.Actors.Workshop.Bench.InProcess;
 using Analytics.Actors.Workshop.Bench.Workloads;
 
-namespace Analytics.Actors.Workshop.Bench.InProcess;
-
-/// <summary>
-/// Measures building inputs for load_prediction without running the model. It covers two cases: after a new push that has not been shaped
-/// yet, and after a change of only the parameters. Each case is measured for an in-process module and for a worker process.
-/// </summary>
-internal sealed class InputsScenario : InProcessScenario
-{
-    public override string Name => "inputs";
-
-    public override string Description => "Building load_prediction inputs after an hourly push and after a change to another topic.";
-
-    protected override IReadOnlyList<BenchFigure> Run(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
-    {
-        var stations = options.Stations ?? 200;
-        var repeats = Math.Max(1, (options.Records ?? 10_000) / stations);
-        progress.Report($"{stations} stations, three readers; one input per push, then {repeats} inputs after parameter changes");
-        var inputs = new InputFeed(stations);
-        List<BenchFigure> figures = [];
-        (InputReader Reader, string Suffix)[] readers =
-            [(InputReader.Module, ""), (InputReader.WholeModule, ", every number read"), (InputReader.Process, ", written as JSON for another process")];
-        foreach (var (reader, suffix) in readers)
-        {
-            inputs.Reader = reader;
-            List<double> afterPush = [], afterOther = [];
-            for (var run = -1; run < options.Runs; run++)
-            {
-                cancellation.ThrowIfCancellationRequested();
-                inputs.Push();
-                var pushed = Measurements.Rate(() => inputs.Request(1));
-                var other = Measurements.Rate(() => inputs.Request(repeats));
-                if (run < 0) continue;
-                afterPush.Add(pushed);
-                afterOther.Add(other);
-            }
-
-            var hasGoal = reader == InputReader.Module;
-            figures.Add(Medians.Figure(
-                Name, "after a new hourly push" + suffix, afterPush, "inputs/s", hasGoal ? BenchGoal.AtLeast(10_000) : null));
-            figures.Add(Medians.Figure(
-                Name, "when only another topic changed" + suffix, afterOther, "inputs/s", hasGoal ? BenchGoal.AtLeast(200_000) : null));
-        }
-
-        // The baseline pushes the whole week again.
-        figures.Add(Measurements.Compare(
-            Name, "an hour merged into a full week, written as JSON", "us", options.Runs,
-            () => MicrosecondsOf(inputs.CreatePushes(hours: 50, rows: 1)), () => MicrosecondsOf(inputs.CreatePushes(hours: 2, rows: 168)),
-            BenchGoal.AtMost(20), cancellation));
-        return figures;
-
-        double MicrosecondsOf(List<WorkloadRecord> pushes) => 1e6 / Measurements.Rate(() => inputs.Push(pushes));
-    }
-}
-
-/// <summary>Selects how the benchmark consumes a module input.</summary>
-internal enum InputReader
-{
-    /// <summary>Gets the input's series and reads one number of each. This measures only the cost of assembling the input.</summary>
-    Module,
-
-    /// <summary>Gets the input's series and reads every number.</summary>
-    WholeModule,
-
-    /// <summary>Writes the input as one JSON object.</summary>
-    Process,
-}
+namespace Analytics.Actors.Benchmarks.Feeds;
 
 /// <summary>
 /// Requests load_prediction inputs for a set of stations. A parameter record triggers the module, and the core captures the input. The
@@ -86,8 +23,6 @@ internal sealed class InputFeed
 
     private readonly LogRecord[] read = new LogRecord[1];
 
-    // Reused, like the buffer of the thread that writes to a worker.
-    private readonly ArrayBufferWriter<byte> json = new(64 * 1024);
     private readonly Dictionary<TopicPartition, long> offsets = [];
     private readonly GridWorkload workload;
     private readonly CoreDriver core;
@@ -106,8 +41,6 @@ internal sealed class InputFeed
         core.Read(topic, [new LogRecord(topic, 0, calendar.TimestampMs, calendar.Value)], nowMs);
         core.Settle(nowMs);
     }
-
-    public InputReader Reader { get; set; }
 
     /// <summary>Processes the next hour's push of every station.</summary>
     public void Push()
@@ -177,21 +110,10 @@ internal sealed class InputFeed
     private void Take(ModuleCall call)
     {
         inputs++;
-        if (Reader == InputReader.Process)
-        {
-            json.ResetWrittenCount();
-            call.Input.WriteTo(json);
-            if (json.WrittenCount < 10_000) throw new BenchFailedException("A serialized module input is shorter than expected.");
-            power += json.WrittenCount;
-            return;
-        }
-
         foreach (var name in Series)
         {
             if (!call.Input.TryGetSeries(name, out var series)) throw new BenchFailedException($"A module input has no series \"{name}\".");
             power += series[series.Rows - 1, series.Columns - 1];
-            if (Reader != InputReader.WholeModule) continue;
-            foreach (var number in series.Values.Span) power += number;
         }
     }
 

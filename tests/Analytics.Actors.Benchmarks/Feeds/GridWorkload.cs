@@ -1,7 +1,10 @@
 using Analytics.Actors.Tool.Demo.Fleet;
+using Analytics.Actors.Workshop.Bench;
+using Analytics.Actors.Workshop.Bench.InProcess;
+using Analytics.Actors.Workshop.Bench.Workloads;
 using static Analytics.Actors.Core.Times.Milliseconds;
 
-namespace Analytics.Actors.Workshop.Bench.Workloads;
+namespace Analytics.Actors.Benchmarks.Feeds;
 
 /// <summary>
 /// The workload that load_prediction reads. Every hour, each station pushes its last 168 hours for 8 guns (69.7 KB). A day consists of one calendar

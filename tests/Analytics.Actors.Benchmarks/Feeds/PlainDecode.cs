@@ -1,6 +1,9 @@
 using System.Text.Json;
+using Analytics.Actors.Workshop.Bench;
+using Analytics.Actors.Workshop.Bench.InProcess;
+using Analytics.Actors.Workshop.Bench.Workloads;
 
-namespace Analytics.Actors.Workshop.Bench.InProcess;
+namespace Analytics.Actors.Benchmarks.Feeds;
 
 /// <summary>
 /// A baseline decoder that uses only the .NET JSON reader. It reads every token, compares field names with those of a charging order, and converts

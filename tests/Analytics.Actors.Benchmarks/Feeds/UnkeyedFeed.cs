@@ -1,44 +1,10 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Workshop.Bench;
+using Analytics.Actors.Workshop.Bench.InProcess;
 using Analytics.Actors.Workshop.Bench.Workloads;
 
-namespace Analytics.Actors.Workshop.Bench.InProcess;
-
-/// <summary>
-/// Measures the exact number of bytes allocated per record of the mixed workload in steady state. Allocations of the Kafka client library
-/// are excluded.
-/// </summary>
-internal sealed class AllocationsScenario : InProcessScenario
-{
-    public override string Name => "allocations";
-
-    public override string Description => "Bytes allocated per record of the mixed workload, keyed and unkeyed.";
-
-    protected override IReadOnlyList<BenchFigure> Run(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
-    {
-        var stations = options.Stations ?? 1_000;
-        var records = options.Records ?? 200_000;
-        var workload = new MixWorkload(stations);
-        var ring = new RecordRing(workload, 0, 100_000, 16);
-        var clock = new SteppedClock(workload.TimeOf((options.Runs + 3L) * records), recordsPerMs: 1_000);
-        var core = new CoreDriver(workload.Configuration(keyed: true), clock.NowMs, new CoreDriverOptions());
-        var keyed = Measurements.Standalone(
-            Name, "keyed by station", "bytes/record", options.Runs, () => Bytes(() => ring.Read(core, records, clock)),
-            BenchGoal.AtMost(64), cancellation);
-
-        var unkeyed = new UnkeyedFeed(workload, 100_000);
-        var notKeyed = Measurements.Standalone(
-            Name, "not keyed", "bytes/record", options.Runs, () => Bytes(() => unkeyed.Read(records)), BenchGoal.AtMost(64), cancellation);
-        return [keyed, notKeyed];
-    }
-
-    private static double Bytes(Func<int> work)
-    {
-        var before = GC.GetAllocatedBytesForCurrentThread();
-        var done = work();
-        return (GC.GetAllocatedBytesForCurrentThread() - before) / (double)done;
-    }
-}
+namespace Analytics.Actors.Benchmarks.Feeds;
 
 /// <summary>Feeds the mixed workload, not keyed by station, through the production reader and the shards in repeated rounds.</summary>
 internal sealed class UnkeyedFeed

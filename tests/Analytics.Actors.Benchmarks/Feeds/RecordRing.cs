@@ -1,9 +1,11 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Binary;
+using Analytics.Actors.Workshop.Bench;
+using Analytics.Actors.Workshop.Bench.InProcess;
 using Analytics.Actors.Workshop.Bench.Workloads;
 
-namespace Analytics.Actors.Workshop.Bench.InProcess;
+namespace Analytics.Actors.Benchmarks.Feeds;
 
 /// <summary>
 /// Holds pre-generated records in the layout that the Kafka client delivers: runs of one partition, each with its keys and values in one

@@ -1,7 +1,8 @@
 using System.Globalization;
 using System.Text.Unicode;
+using Analytics.Actors.Workshop.Bench.Workloads;
 
-namespace Analytics.Actors.Workshop.Bench.Workloads;
+namespace Analytics.Actors.Benchmarks.Feeds;
 
 /// <summary>
 /// A workload of OCPP 1.6 MeterValues frames with five measurands. Each charger has two guns, and each gun reports once per minute during

@@ -1,6 +1,9 @@
 using Analytics.Actors.Tool.Demo.Fleet;
+using Analytics.Actors.Workshop.Bench;
+using Analytics.Actors.Workshop.Bench.InProcess;
+using Analytics.Actors.Workshop.Bench.Workloads;
 
-namespace Analytics.Actors.Workshop.Bench.Workloads;
+namespace Analytics.Actors.Benchmarks.Feeds;
 
 /// <summary>
 /// A workload that fills the windows of each station: 168 hours of 8 guns, 4 DCDC hosts with 20 modules, 2 storage devices, 8 orders in
