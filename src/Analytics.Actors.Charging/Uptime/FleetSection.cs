@@ -1,4 +1,3 @@
-using Analytics.Actors.Core.Charging.Uptime;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;

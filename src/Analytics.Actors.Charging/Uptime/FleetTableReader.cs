@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Analytics.Actors.Core.Charging.Uptime;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;

@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using Analytics.Actors.Core.Charging.Uptime;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Core.Times;

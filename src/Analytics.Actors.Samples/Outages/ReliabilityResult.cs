@@ -1,6 +1,6 @@
 using System.Text.Json;
+using Analytics.Actors.Charging.Uptime;
 using Analytics.Actors.Core.Charging.Reliability;
-using Analytics.Actors.Core.Charging.Uptime;
 using NodaTime;
 using NodaTime.Text;
 

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Analytics.Actors.Core.Charging.Uptime;
+using Analytics.Actors.Charging.Uptime;
 using NodaTime;
 
 namespace Analytics.Actors.Samples.Outages;

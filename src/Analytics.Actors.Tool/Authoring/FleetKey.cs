@@ -1,7 +1,6 @@
 using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Charging.Uptime;
-using Analytics.Actors.Core.Charging.Uptime;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Configuration.PipelineTables;

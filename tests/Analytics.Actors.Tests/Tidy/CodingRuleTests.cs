@@ -61,7 +61,7 @@ public partial class CodingRuleTests
         ["Charging"] = ["Core", "Engine"],
         ["Kafka"] = ["Core", "Engine"],
         ["Storage"] = ["Core", "Engine"],
-        ["Samples"] = ["Core"],
+        ["Samples"] = ["Core", "Charging"],
         // Node references Samples only to ship its assembly.
         ["Node"] = ["Core", "Engine", "Charging", "Kafka", "Storage", "Samples"],
         ["Simulation"] = ["Core", "Engine", "Charging"],

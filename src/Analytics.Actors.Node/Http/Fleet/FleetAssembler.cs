@@ -1,5 +1,5 @@
+using Analytics.Actors.Charging.Uptime;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging.Uptime;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Shards;

@@ -1,5 +1,5 @@
+using Analytics.Actors.Charging.Uptime;
 using Analytics.Actors.Core.Charging.Reliability;
-using Analytics.Actors.Core.Charging.Uptime;
 using Analytics.Actors.Core.Protocol;
 
 namespace Analytics.Actors.Node.Http.Fleet;

@@ -1,5 +1,5 @@
 using System.Runtime.CompilerServices;
-using Analytics.Actors.Core.Charging.Uptime;
+using Analytics.Actors.Charging.Uptime;
 using Analytics.Actors.Core.Pipeline;
 
 namespace Analytics.Actors.Node.Http.Fleet;

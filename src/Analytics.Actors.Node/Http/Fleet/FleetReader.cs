@@ -1,5 +1,5 @@
+using Analytics.Actors.Charging.Uptime;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging.Uptime;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Administration;
 

@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Charging.Uptime;
+using Analytics.Actors.Charging.Uptime;
 using Analytics.Actors.Core.Times;
 using static Analytics.Actors.Core.Times.Milliseconds;
 

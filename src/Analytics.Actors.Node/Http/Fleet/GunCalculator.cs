@@ -1,6 +1,6 @@
 using Analytics.Actors.Charging.Reliability;
+using Analytics.Actors.Charging.Uptime;
 using Analytics.Actors.Core.Charging.Reliability;
-using Analytics.Actors.Core.Charging.Uptime;
 using Analytics.Actors.Core.Protocol;
 using Google.Protobuf.Collections;
 

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Charging;
+using Analytics.Actors.Charging.Uptime;
 using Analytics.Actors.Core.Charging.Reliability;
-using Analytics.Actors.Core.Charging.Uptime;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Windows;
 

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Analytics.Actors.Charging.Uptime;
-using Analytics.Actors.Core.Charging.Uptime;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;

@@ -1,5 +1,4 @@
 using Analytics.Actors.Charging.Uptime;
-using Analytics.Actors.Core.Charging.Uptime;
 using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tool.RecordFiles;

@@ -1,5 +1,5 @@
 using Analytics.Actors.Charging.Reliability;
-using Analytics.Actors.Core.Charging.Uptime;
+using Analytics.Actors.Charging.Uptime;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Core.Protocol;

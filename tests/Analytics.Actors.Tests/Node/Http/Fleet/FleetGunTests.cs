@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Charging.Uptime;
+using Analytics.Actors.Charging.Uptime;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Http.Fleet;

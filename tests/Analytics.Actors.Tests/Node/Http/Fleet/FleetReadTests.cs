@@ -1,6 +1,6 @@
 using System.Net;
+using Analytics.Actors.Charging.Uptime;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging.Uptime;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Engine.Checkpoints;

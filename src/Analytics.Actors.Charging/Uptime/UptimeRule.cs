@@ -1,10 +1,11 @@
+using Analytics.Actors.Core;
 using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Protocol;
 
-namespace Analytics.Actors.Core.Charging.Uptime;
+namespace Analytics.Actors.Charging.Uptime;
 
 /// <summary>A published formula for uptime, and its target.</summary>
-public sealed class UptimeRule
+internal sealed class UptimeRule
 {
     private UptimeRule(string name, double target)
     {

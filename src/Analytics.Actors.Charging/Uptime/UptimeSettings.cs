@@ -1,4 +1,7 @@
-namespace Analytics.Actors.Core.Charging.Uptime;
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging.Reliability;
+
+namespace Analytics.Actors.Charging.Uptime;
 
 /// <summary>The settings of the module <c>reliability</c>, as docs/reference/reliability.md describes them.</summary>
 /// <param name="Fleet">The <see cref="FleetTables"/> as JSON, which the pipeline adds.</param>

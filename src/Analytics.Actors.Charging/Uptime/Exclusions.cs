@@ -1,7 +1,9 @@
 using System.Globalization;
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Literals;
 
-namespace Analytics.Actors.Core.Charging.Uptime;
+namespace Analytics.Actors.Charging.Uptime;
 
 /// <summary>Identifies a connector for the filters of the settings and the tables.</summary>
 /// <param name="Name">The name in the station. In a site, it also contains the charger.</param>

@@ -1,7 +1,9 @@
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Times;
 using static Analytics.Actors.Core.Times.Milliseconds;
 
-namespace Analytics.Actors.Core.Charging.Uptime;
+namespace Analytics.Actors.Charging.Uptime;
 
 /// <summary>Turns weekly opening hours into times. Chargers with the same hours share the result. It may be used by several threads.</summary>
 internal sealed class OpeningCalendar(LocalClock clock, UtcRange time)

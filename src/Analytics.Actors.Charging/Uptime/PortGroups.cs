@@ -1,4 +1,7 @@
-namespace Analytics.Actors.Core.Charging.Uptime;
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging.Reliability;
+
+namespace Analytics.Actors.Charging.Uptime;
 
 /// <summary>The validated setting <c>ports</c>.</summary>
 internal sealed class PortGroups

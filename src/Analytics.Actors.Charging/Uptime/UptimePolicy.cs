@@ -1,15 +1,16 @@
 using System.Text.Json;
+using Analytics.Actors.Core;
 using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
 
-namespace Analytics.Actors.Core.Charging.Uptime;
+namespace Analytics.Actors.Charging.Uptime;
 
 /// <summary>
 /// The rule, the excluded periods, the ports, the opening hours and the dates of service by which uptime is calculated. The report, the
 /// fleet API and the module <c>reliability</c> share it. An instance is immutable.
 /// </summary>
-public sealed class UptimePolicy
+internal sealed class UptimePolicy
 {
     private const int NamedRowsMax = 5;
 

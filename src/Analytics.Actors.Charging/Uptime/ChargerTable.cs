@@ -1,4 +1,7 @@
-namespace Analytics.Actors.Core.Charging.Uptime;
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging.Reliability;
+
+namespace Analytics.Actors.Charging.Uptime;
 
 /// <summary>Looks up the site, the current id and the dates of service of a charger.</summary>
 internal sealed class ChargerTable(IReadOnlyList<ChargerRow> rows)

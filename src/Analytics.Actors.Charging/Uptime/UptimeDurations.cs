@@ -1,12 +1,14 @@
 using System.Runtime.CompilerServices;
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging.Reliability;
 
-namespace Analytics.Actors.Core.Charging.Uptime;
+namespace Analytics.Actors.Charging.Uptime;
 
 /// <summary>How a moment counts for the uptime. A port has the first kind that one of its connectors has.</summary>
 internal enum TimeKind { Up, PresumedUp, Unknown, Excluded, Down, NotObserved }
 
 /// <summary>The time of one or more ports, divided by how it counts. The default value has no time.</summary>
-public readonly struct UptimeDurations
+internal readonly struct UptimeDurations
 {
     private readonly long upMs, presumedUpMs, unratedMs;
 

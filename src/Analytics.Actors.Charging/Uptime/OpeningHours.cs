@@ -1,7 +1,9 @@
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging.Reliability;
 using NodaTime;
 using NodaTime.Text;
 
-namespace Analytics.Actors.Core.Charging.Uptime;
+namespace Analytics.Actors.Charging.Uptime;
 
 /// <summary>An opening period. Its times are measured on the local clock from the start of the day on which it begins.</summary>
 internal sealed record WeeklyPeriod(OpeningSetting Setting, long FromMs, long ToMs);

@@ -1,4 +1,7 @@
-namespace Analytics.Actors.Core.Charging.Uptime;
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging.Reliability;
+
+namespace Analytics.Actors.Charging.Uptime;
 
 /// <summary>Merges spans of time.</summary>
 internal static class Bounds

@@ -1,7 +1,9 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging.Reliability;
 
-namespace Analytics.Actors.Core.Charging.Uptime;
+namespace Analytics.Actors.Charging.Uptime;
 
 /// <summary>The validated table of chargers and table of excluded periods. They apply when timelines are read, and change no state.</summary>
 internal sealed record FleetTables(IReadOnlyList<ChargerRow> Chargers, IReadOnlyList<ExcludedRow> Excluded)

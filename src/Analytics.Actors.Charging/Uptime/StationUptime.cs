@@ -1,10 +1,11 @@
+using Analytics.Actors.Core;
 using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Protocol;
 
-namespace Analytics.Actors.Core.Charging.Uptime;
+namespace Analytics.Actors.Charging.Uptime;
 
 /// <summary>The ports of one station under an <see cref="UptimePolicy"/>.</summary>
-public sealed class StationUptime
+internal sealed class StationUptime
 {
     private readonly UptimePolicy policy;
     private readonly string station;

@@ -1,9 +1,10 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using Analytics.Actors.Core;
 using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Protocol;
 
-namespace Analytics.Actors.Core.Charging.Uptime;
+namespace Analytics.Actors.Charging.Uptime;
 
 /// <summary>A half-open span of Unix milliseconds.</summary>
 internal readonly record struct UtcRange(long FromMs, long UntilMs)
@@ -22,7 +23,7 @@ internal sealed record PortTerms(UptimeRule Rule, UtcRange Observed, List<long>[
 
 /// <summary>The time of one port, divided by how it counts. This is the only place that turns timelines into durations.</summary>
 /// <remarks>The loops skip tiered compilation, because the first request for a large fleet would otherwise run in unoptimized code.</remarks>
-public sealed class PortTime
+internal sealed class PortTime
 {
     private readonly Func<PortTerms> terms;
 
