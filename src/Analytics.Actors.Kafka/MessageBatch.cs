@@ -216,7 +216,7 @@ internal sealed unsafe class MessageBatch : IDisposable
     }
 
     private static string? TraceOf(IntPtr headers) =>
-        HeaderOf(headers, TraceHeader) is { } parent ? Engine.Outputs.Header.JoinTrace(parent, HeaderOf(headers, TraceStateHeader)) : null;
+        HeaderOf(headers, TraceHeader) is { } parent ? TraceText.Join(parent, HeaderOf(headers, TraceStateHeader)) : null;
 
     private static string? HeaderOf(IntPtr headers, byte[] header)
     {

@@ -3,6 +3,9 @@ namespace Analytics.Actors.Core.Records;
 /// <summary>The limits on the content of one record. Parsing stops at a limit, before the rest of the record takes memory.</summary>
 internal static class RecordLimits
 {
+    /// <summary>The maximum number of bytes that an envelope adds to a station event.</summary>
+    public const int EnvelopeBytes = 4096;
+
     /// <summary>The items of a list, including the invalid ones.</summary>
     public const int ItemsMax = 250_000;
 

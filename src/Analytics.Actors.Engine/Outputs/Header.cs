@@ -41,19 +41,8 @@ internal static class Header
     /// <summary>The vendor-specific part of the W3C trace context.</summary>
     public const string TraceState = "tracestate";
 
-    /// <summary>W3C lets a system drop a longer state.</summary>
-    public const int TraceStateLengthMax = 512;
-
     /// <summary>True if the value of <see cref="Warm"/> or <see cref="Recomputed"/> is <c>true</c>, in any letter case.</summary>
     public static bool IsTrue(ReadOnlySpan<byte> value) => System.Text.Ascii.EqualsIgnoreCase(value, "true"u8);
-
-    /// <summary>Joins both headers into the one string that travels with a record: <c>traceparent;tracestate</c>.</summary>
-    public static string? JoinTrace(string? parent, string? state) =>
-        parent is null || state is not { Length: > 0 and <= TraceStateLengthMax } ? parent : $"{parent};{state}";
-
-    /// <summary>The inverse of <see cref="JoinTrace"/>.</summary>
-    public static (string Parent, string? State) SplitTrace(string context) =>
-        context.IndexOf(';') is >= 0 and var at ? (context[..at], context[(at + 1)..]) : (context, null);
 
     /// <summary>Returns the origin header of an entry, or null if the entry has none.</summary>
     public static string? OriginOf(OutboxEntry entry) => entry.Headers.FirstOrDefault(header => header.Key == Origin).Value;

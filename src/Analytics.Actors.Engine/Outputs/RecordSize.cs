@@ -1,4 +1,5 @@
 using System.Text;
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Engine.Routing;
 
 namespace Analytics.Actors.Engine.Outputs;
@@ -30,7 +31,7 @@ internal static class RecordSize
     /// <param name="isTraced">True if the record gets a trace context. Its length is known only when the record is sent.</param>
     public static int Of(int valueBytes, string key, string id, string? version, bool isTraced = false)
     {
-        var traceBytes = isTraced ? OfHeader(Header.TraceParent, TraceParentBytes) + OfHeader(Header.TraceState, Header.TraceStateLengthMax) : 0;
+        var traceBytes = isTraced ? OfHeader(Header.TraceParent, TraceParentBytes) + OfHeader(Header.TraceState, TraceText.StateLengthMax) : 0;
         return CommonBytes + valueBytes + Utf8Bytes(key) + OfHeader(Header.ResultId, Utf8Bytes(id)) + OfHeader(Header.Version, Utf8Bytes(version)) + traceBytes;
     }
 
@@ -42,7 +43,7 @@ internal static class RecordSize
     }
 
     /// <summary>Returns an upper bound for the internal message that carries a result to the shard of its batch.</summary>
-    public static int OfOutcome(int resultBytes) => resultBytes + RecordRouting.EnvelopeBytes;
+    public static int OfOutcome(int resultBytes) => resultBytes + RecordLimits.EnvelopeBytes;
 
     /// <summary>Returns the bytes that one more header adds.</summary>
     public static int OfHeader(string name, int valueBytes) => HeaderLengthBytes + name.Length + valueBytes;

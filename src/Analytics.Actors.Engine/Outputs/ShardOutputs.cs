@@ -252,7 +252,7 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
         {
             var (station, result) = results[index];
             var stationEvent =
-                new RecordEvent { Station = station, Index = index, Items = { UnsafeByteOperations.UnsafeWrap(UploadWriter.Item(station, result)) } };
+                new RecordEvent { Station = station, Index = index, Items = { UnsafeByteOperations.UnsafeWrap(ResultItem.Of(station, result)) } };
             // The incarnation gives each shard its own deduplication stream. No real partition reaches such an incarnation number.
             var returned = new RecordEvents
             {

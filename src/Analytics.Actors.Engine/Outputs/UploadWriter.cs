@@ -27,7 +27,7 @@ internal static class UploadWriter
         using var json = new PooledBuffer();
         json.Add("{\"batch_id\":"u8).AddString(batchId).Add(",\"module\":"u8).AddString(module).Add(",\"timestamp\":"u8).AddSeconds(nowMs)
             .Add(format == UploadFormat.Legacy ? ",\"results\":["u8 : ",\"stations\":["u8);
-        for (var index = 0; index < results.Count; index++) WriteItem(results[index].Key, results[index].Value, json.Separate(index));
+        for (var index = 0; index < results.Count; index++) ResultItem.Write(results[index].Key, results[index].Value, json.Separate(index));
         json.Add(format == UploadFormat.Legacy ? "],\"stations_count\":"u8 : "],\"station_count\":"u8).AddNumber(results.Count)
             .Add(",\"expected_count\":"u8).AddNumber(expected).Add(",\"failed\":"u8).AddStrings(failed).Add(",\"missing\":"u8).AddStrings(missing)
             .Add(",\"revision\":"u8).AddNumber(revision);
@@ -50,17 +50,6 @@ internal static class UploadWriter
         else if (recomputedRevision is { } revision) json.Add(",\"revision\":"u8).AddNumber(revision);
         if (recomputedRevision is not null) json.Add(",\"recomputed\":true"u8);
         return Write(provenance, json.Add(",\"timestamp\":"u8).AddSeconds(nowMs)).Add("}"u8).ToArray();
-    }
-
-    /// <summary>
-    /// Writes a result with its station id, as it appears in an upload and as dependent modules receive it. A station id that the module wrote is
-    /// replaced.
-    /// </summary>
-    public static byte[] Item(string station, ReadOnlyMemory<byte> result)
-    {
-        using var item = new PooledBuffer();
-        WriteItem(station, result, item);
-        return item.ToArray();
     }
 
     // Writes version, versions (only if the results have several), the forecast starts, pipeline_version and record_timestamp (s).
@@ -103,40 +92,5 @@ internal static class UploadWriter
     {
         if (string.IsNullOrEmpty(version)) json.Add("null"u8);
         else json.AddString(version);
-    }
-
-    /// <summary>Appends the bytes that <see cref="Item"/> returns.</summary>
-    public static void WriteItem(string station, ReadOnlyMemory<byte> result, PooledBuffer to)
-    {
-        var fields = Fields(result.Span);
-        // A field name with escape sequences would not match the byte search.
-        if (fields.IndexOf("station_id"u8) >= 0 || fields.Contains((byte)'\\')) fields = Fields(WithoutStation(result.Span));
-        to.Add("{"u8).Add(fields).Separate(fields.Length).Add("\"station_id\":"u8).AddString(station).Add("}"u8);
-    }
-
-    // Returns the text between the braces of a JSON object.
-    private static ReadOnlySpan<byte> Fields(ReadOnlySpan<byte> json) => json.Trim(" \t\r\n"u8)[1..^1].Trim(" \t\r\n"u8);
-
-    private static ReadOnlySpan<byte> WithoutStation(ReadOnlySpan<byte> result)
-    {
-        var buffer = new ArrayBufferWriter<byte>(result.Length + 2);
-        using var writer = new Utf8JsonWriter(buffer);
-        writer.WriteStartObject();
-        var reader = new Utf8JsonReader(result);
-        reader.Read();
-        while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
-        {
-            var name = reader.ValueTextEquals("station_id"u8) ? null : reader.GetString();
-            reader.Read();
-            var start = (int)reader.TokenStartIndex;
-            reader.Skip();
-            if (name is null) continue;
-            writer.WritePropertyName(name);
-            writer.WriteRawValue(result[start..(int)reader.BytesConsumed], skipInputValidation: true);
-        }
-
-        writer.WriteEndObject();
-        writer.Flush();
-        return buffer.WrittenSpan;
     }
 }

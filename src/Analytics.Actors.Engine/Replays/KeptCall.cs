@@ -153,7 +153,7 @@ internal sealed class KeptCall
         if (!hasReaders) return null;
         var timeMs = State.Call.CapturedMs;
         var window = TopicWindows.Load(topic, pipeline.TimeZone, State.OutputWindow.Span);
-        ReadOnlyMemory<byte>[] items = [UploadWriter.Item(DeadLetter.Station, result)];
+        ReadOnlyMemory<byte>[] items = [ResultItem.Of(DeadLetter.Station, result)];
         var update = window.Receive(new WindowEvent(items, timeMs), timeMs);
         if (!update.Changed) return null;
         return SavedFragments.SaveTopic(Inputs.Capture(topic.Name, window, timeMs), null).ToByteArray();

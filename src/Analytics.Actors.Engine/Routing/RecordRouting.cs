@@ -36,9 +36,6 @@ internal sealed class RoutedRecord
 /// </summary>
 internal sealed class RecordRouting
 {
-    /// <summary>The maximum number of bytes that an envelope adds to a station event.</summary>
-    internal const int EnvelopeBytes = 4096;
-
     private static readonly FieldLocator NoFields = new([]);
 
     private readonly ShardSettings settings;
@@ -154,7 +151,7 @@ internal sealed class RecordRouting
     private bool TryRouteFast(in Source source, FastItemReader item, RoutedEvents into)
     {
         var value = source.Record.Value;
-        if (value.Length > settings.RecordBytesMax - EnvelopeBytes || !item.TryRead(value, out var id)) return false;
+        if (value.Length > settings.RecordBytesMax - RecordLimits.EnvelopeBytes || !item.TryRead(value, out var id)) return false;
         var firstEvent = into.Events.Count;
         var firstItem = into.Items.Count;
         ref var routedEvent = ref into.Events.Add();
@@ -359,10 +356,10 @@ internal sealed class RecordRouting
             var batches = splitter is not null && RowChanges.AreSilent(split.ItemsOf(splitEvent)) ? null : announced;
             var bytes = 0L;
             foreach (ref readonly var item in split.ItemsOf(splitEvent)) bytes += item.Length;
-            if (bytes > settings.RecordBytesMax - EnvelopeBytes)
+            if (bytes > settings.RecordBytesMax - RecordLimits.EnvelopeBytes)
             {
                 var tooLarge = new Rejection("too-large",
-                    $"The station's items total {bytes} bytes, which exceeds the limit of {settings.RecordBytesMax - EnvelopeBytes} bytes (maxRecordBytes).");
+                    $"The station's items total {bytes} bytes, which exceeds the limit of {settings.RecordBytesMax - RecordLimits.EnvelopeBytes} bytes (maxRecordBytes).");
                 AddRejected(source, RejectionOf(splitEvent, tooLarge), into.Events);
                 continue;
             }

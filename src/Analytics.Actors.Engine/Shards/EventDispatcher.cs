@@ -65,7 +65,7 @@ internal sealed class EventDispatcher(
     /// <returns>False if nothing was done and the record must take the general path.</returns>
     public bool TryApplyPlain(in LogRecord record, RunCursor reading, Station station, long clockMs, long nowMs)
     {
-        if (record.Value.Length > settings.RecordBytesMax - RecordRouting.EnvelopeBytes) return false;
+        if (record.Value.Length > settings.RecordBytesMax - RecordLimits.EnvelopeBytes) return false;
         var source = reading.Plain ??= PlainSourceOf(reading.Partition);
         if (!RecordTimestamp.IsMilliseconds(record.TimestampMs) || record.TimestampMs - clockMs > source.AheadMaxMs) return false;
         if (settings.Skipped.Find(source.Source, record.Offset) is not null || !source.TryBegin(record)) return false;

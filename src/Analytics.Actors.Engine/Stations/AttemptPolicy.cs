@@ -8,8 +8,6 @@ namespace Analytics.Actors.Engine.Stations;
 /// <remarks>Invariant: an attempt that has begun and has not returned an error counts as a process crash after recovery, unless it was interrupted.</remarks>
 internal static class AttemptPolicy
 {
-    private const int DoublingsMax = 10;
-
     /// <summary>Returns the reason to fail a call that has crashed the process even when it ran alone, or null if the call may run.</summary>
     public static string? CrashFailureOf(ModuleConfiguration module, Trigger trigger) =>
         trigger.Crashes > CrashesBeforeIsolation(module) ? $"the process terminated {trigger.Crashes} times during this call" : null;
@@ -24,9 +22,6 @@ internal static class AttemptPolicy
     }
 
     public static bool MustRunAlone(ModuleConfiguration module, Trigger trigger) => trigger.Crashes >= CrashesBeforeIsolation(module);
-
-    public static bool IsRetried(ModuleConfiguration module, int attempt, in CallOutcome outcome) =>
-        outcome.Kind == CallOutcomeKind.Error && attempt <= module.Retries;
 
     public static void Begin(CallRegister register, ICallOwner owner, ModuleConfiguration module, Trigger trigger, ModuleInput input, long nowMs)
     {
@@ -46,11 +41,11 @@ internal static class AttemptPolicy
             return true;
         }
 
-        if (!IsRetried(module, trigger.Attempts, outcome)) return false;
+        if (!Retries.IsRetried(module, trigger.Attempts, outcome)) return false;
         trigger.Failures++;
         // A hash replaces a random number, so that the same input gives the same run.
         var jitter = Murmur2.Partition(FormattableString.Invariant($"{subject} {trigger.KnownRecordMs} {trigger.Attempts}"), 1_000) / 1_000.0;
-        trigger.RetryDueMs = nowMs + RetryDelayMs(module, trigger.Attempts, isBehind ? 0 : jitter);
+        trigger.RetryDueMs = nowMs + Retries.RetryDelayMs(module, trigger.Attempts, isBehind ? 0 : jitter);
         return true;
     }
 
@@ -79,7 +74,7 @@ internal static class AttemptPolicy
     /// <summary>Limits the retry delay to its own duration from the current time, in case the clock was set back.</summary>
     public static void LimitRetryDelay(ModuleConfiguration module, Trigger trigger, long nowMs)
     {
-        if (trigger.RetryDueMs > 0) trigger.RetryDueMs = Math.Min(trigger.RetryDueMs, nowMs + RetryDelayMs(module, trigger.Attempts, jitter: 1));
+        if (trigger.RetryDueMs > 0) trigger.RetryDueMs = Math.Min(trigger.RetryDueMs, nowMs + Retries.RetryDelayMs(module, trigger.Attempts, jitter: 1));
     }
 
     private static void Defer(Trigger trigger, bool hasFailed)
@@ -89,15 +84,6 @@ internal static class AttemptPolicy
         if (!hasFailed) return;
         // The call has run without crashing the process, so the earlier crashes were not its fault.
         (trigger.Attempts, trigger.Crashes, trigger.IsRepeat) = (trigger.Failures, 0, true);
-    }
-
-    /// <summary>Returns the delay after a failed attempt.</summary>
-    /// <param name="jitter">From 0 to 1. It adds up to half of the delay, so that the calls of a record do not reach a service together again.</param>
-    public static long RetryDelayMs(ModuleConfiguration module, int attempt, double jitter)
-    {
-        var delayMs = module.RetryDelayMs << Math.Min(attempt - 1, DoublingsMax);
-        // A vectorized group must stay together.
-        return module.MaxStations > 0 ? delayMs : delayMs + (long)(delayMs * jitter / 2);
     }
 
     // After this many process crashes, a call has one attempt left and runs alone. Only a crash during that attempt proves that the call is the cause.

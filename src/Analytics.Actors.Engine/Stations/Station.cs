@@ -180,7 +180,7 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
     public bool StoreResult(TopicConfiguration output, ReadOnlyMemory<byte> result, long nowMs)
     {
         using var item = new PooledBuffer();
-        UploadWriter.WriteItem(id, result, item);
+        ResultItem.Write(id, result, item);
         var items = context.Buffers.ResultItem;
         items[0] = item.WrittenMemory;
         var window = Windows.Of(this, output);

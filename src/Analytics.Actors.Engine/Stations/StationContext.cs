@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Times;

@@ -189,7 +189,7 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
     }
 
     // How long before its last attempt a call made the one before.
-    private static long RetryTimeMs(ModuleCall call) => call.Id.Attempt > 1 ? AttemptPolicy.RetryDelayMs(call.Module, call.Id.Attempt - 1, jitter: 0) : 0;
+    private static long RetryTimeMs(ModuleCall call) => call.Id.Attempt > 1 ? Retries.RetryDelayMs(call.Module, call.Id.Attempt - 1, jitter: 0) : 0;
 
     private void Raise(CircuitEvent happened, long nowMs)
     {

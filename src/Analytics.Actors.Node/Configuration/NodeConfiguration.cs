@@ -101,7 +101,7 @@ internal static class NodeConfiguration
         IsSecret = path => Secrets.IsSecret(path) || path.Equals("store.url", StringComparison.OrdinalIgnoreCase)
             || path.Equals("history.url", StringComparison.OrdinalIgnoreCase)
             || NotificationOptions.MayBeUrl(path),
-        Mask = Secrets.MaskInside,
+        Mask = Passwords.MaskIn,
     };
 
     private static NodeOptionsResult Result(NodeOptions? options, ConfigurationProblems problems) =>

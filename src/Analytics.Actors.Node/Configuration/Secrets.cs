@@ -8,7 +8,7 @@ namespace Analytics.Actors.Node.Configuration;
 internal static partial class Secrets
 {
     /// <summary>The placeholder that replaces a secret.</summary>
-    public const string Masked = "***";
+    public const string Masked = Passwords.Masked;
 
     private const long FileBytesMax = 1024 * 1024;
 
@@ -78,18 +78,7 @@ internal static partial class Secrets
     /// <summary>
     /// Returns the printable form of a value. A secret is masked entirely. In any other value, embedded passwords are masked.
     /// </summary>
-    public static string Show(string path, string value) => IsSecret(path) ? Masked : MaskInside(value);
-
-    /// <summary>Masks the passwords in URLs and in <c>key=value</c> lists.</summary>
-    public static string MaskInside(string text)
-    {
-        text = UrlPassword().Replace(text, $"$1:{Masked}@");
-        return ListedPassword().Replace(text, $"$1={Masked}");
-    }
-
-    /// <summary>Returns the passwords that <see cref="MaskInside"/> masks.</summary>
-    public static IEnumerable<string> PasswordsIn(string text) =>
-        UrlPassword().Matches(text).Concat(ListedPassword().Matches(text)).Select(match => match.Groups[2].Value.Trim('"', '\''));
+    public static string Show(string path, string value) => IsSecret(path) ? Masked : Passwords.MaskIn(value);
 
     [GeneratedRegex(@"pass(?!ivat)|pas+w|pwd|secret|token|jaas|(?<!cors\.)credential|oauthbearer\.(config|extensions)|key\.pem"
         + @"|apikey|user\.info|api\.key|jwt\.(k|.*key)|notif.*\.url",
@@ -99,11 +88,4 @@ internal static partial class Secrets
     // Neither a URL nor a random token consists of short names in lower case after a leading slash or dot.
     [GeneratedRegex(@"^\.{0,2}(/[a-z0-9._-]{1,24})+\z")]
     private static partial Regex PlainPath();
-
-    // Matches up to the last @, because a password may contain that character.
-    [GeneratedRegex(@"^(\s*[A-Za-z][A-Za-z0-9+.-]*:/*[^:@/]*):(.*)@", RegexOptions.Singleline)]
-    private static partial Regex UrlPassword();
-
-    [GeneratedRegex(@"(pass\w*|pwd|secret|token)\s*=\s*(""[^""]*""?|'[^']*'?|[^;&]*)", RegexOptions.IgnoreCase)]
-    private static partial Regex ListedPassword();
 }

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Engine.Outputs;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
 
@@ -25,11 +26,11 @@ internal static class Traces
     /// activity for a module's own activities.
     /// </summary>
     public static ActivityContext? Read(string? traceParent) =>
-        traceParent is not null && Header.SplitTrace(traceParent) is var (parent, state)
+        traceParent is not null && TraceText.Split(traceParent) is var (parent, state)
         && ActivityContext.TryParse(parent, state, isRemote: true, out var context) ? context : null;
 
     /// <summary>The context of an activity in the form that <see cref="Read"/> takes.</summary>
-    public static string? ContextOf(Activity? activity) => Header.JoinTrace(activity?.Id, activity?.TraceStateString);
+    public static string? ContextOf(Activity? activity) => TraceText.Join(activity?.Id, activity?.TraceStateString);
 
     /// <summary>Traces the consumption of a record.</summary>
     /// <returns>The context for the further processing of the record.</returns>

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Workers;
@@ -118,7 +119,7 @@ internal static partial class CodeFinder
     {
         // A module can also read the allowed variables itself.
         foreach (var value in options.Variables.Select(Environment.GetEnvironmentVariable).OfType<string>())
-            SettingSecrets.Add(value, Secrets.PasswordsIn(value));
+            SettingSecrets.Add(value, Passwords.In(value));
         if (settings?.Contains("${", StringComparison.Ordinal) != true) return settings;
         return Fill(JsonNode.Parse(settings), "settings")!.ToJsonString();
 

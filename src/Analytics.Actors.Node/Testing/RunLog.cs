@@ -91,7 +91,7 @@ internal sealed class RunLog
     {
         exceptions.TryRemove(call.Input, out var exception);
         if (outcome.IsSuccess) returned[(call.Module.Name, call.Input.Station)] = outcome;
-        else if (!AttemptPolicy.IsRetried(call.Module, call.Id.Attempt, outcome))
+        else if (!Retries.IsRetried(call.Module, call.Id.Attempt, outcome))
             Failures.Enqueue(new CallFailure(call.Module.Name, call.Input.Station, outcome.Reason, exception));
     }
 

@@ -73,7 +73,7 @@ internal sealed class TraceObserver(
             Print("no-upload", ("module", call.Module.HandlerOf), ("batch", call.Input.Station), ("reason", outcome.Reason));
         else if (outcome is { Kind: CallOutcomeKind.Nothing, Reason.Length: > 0 })
             Print("nothing", ("module", call.Module.Name), ("station", call.Input.Station), ("reason", outcome.Reason));
-        if (!outcome.IsSuccess && !AttemptPolicy.IsRetried(call.Module, call.Id.Attempt, outcome))
+        if (!outcome.IsSuccess && !Retries.IsRetried(call.Module, call.Id.Attempt, outcome))
             Print("failed", ("module", call.Module.HandlerOf ?? call.Module.Name), ("station", call.Input.Station), ("reason", outcome.Reason));
         NoteHandled(call, outcome);
         return outcome;

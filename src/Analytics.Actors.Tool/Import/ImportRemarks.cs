@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Node.Configuration;
 
 namespace Analytics.Actors.Tool.Import;
@@ -59,7 +60,7 @@ internal static class ImportRemarks
     private static string Shown(string path, Remark remark)
     {
         if (Secrets.IsSecret(path) || Secrets.IsSecret(remark.Subject)) return Secrets.Masked;
-        var text = Secrets.MaskInside(remark.Default ?? "").ReplaceLineEndings(" ");
+        var text = Passwords.MaskIn(remark.Default ?? "").ReplaceLineEndings(" ");
         return $"'{(text.Length <= ShownMax ? text : $"{text[..ShownMax]}...")}'";
     }
 }

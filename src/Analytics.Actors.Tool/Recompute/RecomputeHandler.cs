@@ -50,7 +50,7 @@ internal sealed class RecomputeHandler(ModuleConfiguration handler, LocalModules
         };
         var call = new ModuleCall(default, handler, new HandlerCall("", state, 0).ToInput());
         var outcome = OfflineModules.Run(modules.ByName, call, cancellation);
-        for (var attempt = 1; AttemptPolicy.IsRetried(handler, attempt, outcome); attempt++)
+        for (var attempt = 1; Retries.IsRetried(handler, attempt, outcome); attempt++)
         {
             await Task.Delay(TimeSpan.FromMilliseconds(handler.RetryDelayMs), time, cancellation).ConfigureAwait(false);
             outcome = OfflineModules.Run(modules.ByName, call, cancellation);

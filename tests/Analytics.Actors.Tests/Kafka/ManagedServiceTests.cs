@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Authentication;
@@ -64,5 +65,5 @@ public class ManagedServiceTests
 
     [Fact]
     public void The_trace_state_travels_with_the_trace_parent() =>
-        Traces.Read(Header.JoinTrace("00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01", "a=b;c"))!.Value.TraceState.ShouldBe("a=b;c");
+        Traces.Read(TraceText.Join("00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01", "a=b;c"))!.Value.TraceState.ShouldBe("a=b;c");
 }

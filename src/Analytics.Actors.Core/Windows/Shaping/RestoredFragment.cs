@@ -36,10 +36,10 @@ internal sealed class RestoredFragment : InputFragment
 
     /// <param name="findMeasured">Returns a series of a grid without the values that were filled in.</param>
     public static InputFragment Of(
-        JsonFragment fields, FragmentForm form, IDeviceProtocol protocol, int? filledPeriods = null, Range[]? filledRanges = null,
-        Func<string, MeasuredSeries?>? findMeasured = null)
+        JsonFragment fields, FragmentForm form, Func<InputFragment, InputFragment?> restoreView, int? filledPeriods = null,
+        Range[]? filledRanges = null, Func<string, MeasuredSeries?>? findMeasured = null)
     {
-        if (form.IsView && protocol.RestoreView(fields) is { } view) return view;
+        if (form.IsView && restoreView(fields) is { } view) return view;
         return new RestoredFragment(fields, form, filledPeriods, filledRanges ?? [], findMeasured);
     }
 

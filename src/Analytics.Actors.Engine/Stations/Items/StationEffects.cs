@@ -42,7 +42,7 @@ internal static class StationEffects
     // The result is uploaded in any case, so one without a key becomes a dead letter of the topic, and does not fail the call.
     private static IEnumerable<OutgoingItem> Rekey(Station station, TopicConfiguration output, Trigger trigger, ReadOnlyMemory<byte> result, long nowMs)
     {
-        var item = UploadWriter.Item(station.Id, result);
+        var item = ResultItem.Of(station.Id, result);
         var split = station.Context.Buffers.Split;
         RecordSplitter.Split(output, item, split);
         var origin = new StationEvent(

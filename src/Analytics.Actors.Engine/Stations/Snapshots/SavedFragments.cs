@@ -71,9 +71,9 @@ internal static class SavedFragments
     {
         if (saved.Json.IsEmpty) return null;
         var fields = JsonFragment.Parse(saved.Json.Memory);
-        if (!saved.HasFilledPeriods) return RestoredFragment.Of(fields, form, protocol);
+        if (!saved.HasFilledPeriods) return RestoredFragment.Of(fields, form, protocol.RestoreView);
         Range[] ranges = [.. saved.FilledRanges.Chunk(2).Select(pair => pair[0]..pair[1])];
-        if (saved.Measured is not { } measured) return RestoredFragment.Of(fields, form, protocol, saved.FilledPeriods, ranges);
+        if (saved.Measured is not { } measured) return RestoredFragment.Of(fields, form, protocol.RestoreView, saved.FilledPeriods, ranges);
         // Scoring compares positions on the axis and never converts them to times, so the time zone is not stored.
         var axis = new PeriodAxis(LocalClock.Utc, measured.PeriodMs);
         var series = new MeasuredSeries(axis, measured.NewestMs, measured.Values.Count, GridColumn.Of([.. measured.Values], 1, null))
@@ -81,6 +81,6 @@ internal static class SavedFragments
             RestoredNextStartMs = measured.HasNextStartMs ? measured.NextStartMs : null,
         };
         var name = measured.Name;
-        return RestoredFragment.Of(fields, form, protocol, saved.FilledPeriods, ranges, wanted => wanted == name ? series : null);
+        return RestoredFragment.Of(fields, form, protocol.RestoreView, saved.FilledPeriods, ranges, wanted => wanted == name ? series : null);
     }
 }

@@ -29,7 +29,7 @@ internal sealed class ReplayCalls(SupervisedPool pool, NodeOptions options, Time
         for (var attempt = 1; pending.Count > 0; attempt++)
         {
             if (attempt > 1)
-                await Task.Delay(TimeSpan.FromMilliseconds(AttemptPolicy.RetryDelayMs(module, attempt - 1, 0)), time, cancellation).ConfigureAwait(false);
+                await Task.Delay(TimeSpan.FromMilliseconds(Retries.RetryDelayMs(module, attempt - 1, 0)), time, cancellation).ConfigureAwait(false);
             await Parallel.ForEachAsync(pending.Chunk(Math.Max(1, module.MaxStations)), parallel, async (group, stop) =>
             {
                 if (pool.Pool.HangingIn(module) >= CallsMax)
@@ -42,7 +42,7 @@ internal sealed class ReplayCalls(SupervisedPool pool, NodeOptions options, Time
                 foreach (var (index, outcome) in group.Zip(returned)) outcomes[index] = outcome;
             }).ConfigureAwait(false);
             // A reload defers the queued calls.
-            pending.RemoveAll(index => outcomes[index].Kind != CallOutcomeKind.Deferred && !AttemptPolicy.IsRetried(module, attempt, outcomes[index]));
+            pending.RemoveAll(index => outcomes[index].Kind != CallOutcomeKind.Deferred && !Retries.IsRetried(module, attempt, outcomes[index]));
         }
 
         return outcomes;

@@ -170,7 +170,7 @@ internal sealed class SupervisedPool : ISupervisorHost, IDisposable
     private void OnReport(ModuleCall call, CallReport callReport)
     {
         if (callReport.Outcome is { Kind: CallOutcomeKind.Error or CallOutcomeKind.Timeout } failure
-            && (call.IsProbe || !AttemptPolicy.IsRetried(call.Module, call.Id.Attempt, failure)))
+            && (call.IsProbe || !Retries.IsRetried(call.Module, call.Id.Attempt, failure)))
             Failures.Add(new FailureSample(call, ErrorGroup.IdOf(call.Module.Name, failure.Reason, call.Input.Station)));
         lock (gate)
         {

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using System.Text;
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Engine.Outputs;
@@ -57,7 +58,7 @@ internal sealed class OutputRecords(NodeObserver observer, TimeProvider time)
 
         if (traces is null) return null;
         var sending = Traces.BeginSend(entry.Destination, traces);
-        var (parent, state) = Header.SplitTrace(Traces.ContextOf(sending) ?? traces[^1]);
+        var (parent, state) = TraceText.Split(Traces.ContextOf(sending) ?? traces[^1]);
         headers.Add(new RecordHeader(Header.TraceParent, Encoding.UTF8.GetBytes(parent)));
         if (state is not null) headers.Add(new RecordHeader(Header.TraceState, Encoding.UTF8.GetBytes(state)));
         return sending;

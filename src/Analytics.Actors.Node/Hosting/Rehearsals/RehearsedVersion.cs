@@ -169,8 +169,8 @@ internal sealed class RehearsedVersion : IRehearsedVersion, IAsyncDisposable
             var outcome = await AttemptAsync(new ModuleCall(default, module, input) { Order = CallOrder.Replay }, cancellation).ConfigureAwait(false);
             if (RecordSize.OfOutcome(outcome.Json.Length) > node.Options.MaxRecordBytes)
                 return new CallOutcome(CallOutcomeKind.Error, default, $"the result is {outcome.Json.Length} bytes, and fits into no record of maxRecordBytes");
-            if (!AttemptPolicy.IsRetried(module, attempt, outcome)) return WithDelays(outcome, input.Cause.TimeMs);
-            var delayMs = delaysRetries ? Math.Min(RetryDelayMaxMs, AttemptPolicy.RetryDelayMs(module, attempt, Random.Shared.NextDouble())) : 0;
+            if (!Retries.IsRetried(module, attempt, outcome)) return WithDelays(outcome, input.Cause.TimeMs);
+            var delayMs = delaysRetries ? Math.Min(RetryDelayMaxMs, Retries.RetryDelayMs(module, attempt, Random.Shared.NextDouble())) : 0;
             await Task.Delay(TimeSpan.FromMilliseconds(delayMs), cancellation).ConfigureAwait(false);
         }
     }

@@ -85,7 +85,7 @@ internal sealed class StationCopy
             timers.RemoveAll(timer => timer.Module == module.Name && (effects.Forgets || effects.Timers.Contains(new TimerChange(timer.Name, null))));
         if (!windows.TryGetValue(module.OutputTopic, out var window)) return;
         outputs[module.OutputTopic] = outcome?.Kind == CallOutcomeKind.Result;
-        if (outcome is { Kind: CallOutcomeKind.Result, Json: var json }) window.Receive(new WindowEvent([UploadWriter.Item(stored.Id, json)], timeMs), timeMs);
+        if (outcome is { Kind: CallOutcomeKind.Result, Json: var json }) window.Receive(new WindowEvent([ResultItem.Of(stored.Id, json)], timeMs), timeMs);
     }
 
     private ModuleTimer? PendingTimerOf(ModuleConfiguration module) => timers.Where(timer => timer.Module == module.Name).Cast<ModuleTimer?>().FirstOrDefault();

@@ -1,5 +1,6 @@
 using System.Text;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Http.Engine.Protocol;
@@ -101,7 +102,7 @@ internal sealed class EngineService(INodeInfo node, NodeHealth nodeHealth, Modul
     }
 
     private static string? TraceOf(ServerCallContext context) =>
-        Header.JoinTrace(context.RequestHeaders.GetValue(Header.TraceParent), context.RequestHeaders.GetValue(Header.TraceState));
+        TraceText.Join(context.RequestHeaders.GetValue(Header.TraceParent), context.RequestHeaders.GetValue(Header.TraceState));
 
     private static byte[]? DataOf(AnalyzeRequest request)
     {

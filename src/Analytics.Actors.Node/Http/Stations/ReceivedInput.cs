@@ -83,5 +83,5 @@ internal static class ReceivedInput
         where form != default
         let names = InputSchema.Of(topic).Fields.Select(field => field.Name).Intersect(fields.Names).ToArray()
         let claimed = new JsonFragment(names, Array.ConvertAll(names, fields.GetJson))
-        select new TopicFragment(topic.Name, RestoredFragment.Of(claimed, form, topic.Protocol));
+        select new TopicFragment(topic.Name, RestoredFragment.Of(claimed, form, topic.Protocol.RestoreView));
 }

@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.Text.Json;
-using Analytics.Actors.Charging;
+using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Shaping;
@@ -58,6 +58,6 @@ internal static class CSharpRequests
     {
         public static Topic Of(TopicFragment topic) => new(topic.Topic, topic.Fragment?.ToJsonObject(), topic.Fragment?.Form ?? default);
 
-        public TopicFragment Restore() => new(Name, Json is null ? null : RestoredFragment.Of(JsonFragment.Parse(Json), Form, OcppProtocol.Instance));
+        public TopicFragment Restore() => new(Name, Json is null ? null : RestoredFragment.Of(JsonFragment.Parse(Json), Form, AvailabilityFragment.Restore));
     }
 }

@@ -34,7 +34,7 @@ internal sealed class ResultBinder<T>
     /// <summary>Binds a result that lacks the field <c>station_id</c> like one that has it.</summary>
     public T BindResult(JsonElement result, string station)
     {
-        using var item = ValueReader.Parse(UploadWriter.Item(station, JsonMarshal.GetRawUtf8Value(result).ToArray()));
+        using var item = ValueReader.Parse(ResultItem.Of(station, JsonMarshal.GetRawUtf8Value(result).ToArray()));
         return BindItem(item.RootElement);
     }
 }

@@ -1,12 +1,10 @@
 using System.Text;
 using Analytics.Actors.Core.Configuration;
-using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Windows;
-using Analytics.Actors.Engine.Routing;
 
-namespace Analytics.Actors.Engine.Stations.Items;
+namespace Analytics.Actors.Core.Modules;
 
 /// <summary>Checks the timers and items of a call before any of them takes effect. Not thread-safe.</summary>
 /// <param name="recordBytesMax">See <see cref="ShardSettings.RecordBytesMax"/>.</param>
@@ -70,7 +68,7 @@ internal sealed class EffectRules(PipelineConfiguration pipeline, int recordByte
         if (items.Count > ItemsMax)
             return FormattableString.Invariant($"the call has sent {items.Count:N0} items, and the limit is {ItemsMax:N0}. Send the rest from a timer");
         var bytes = items.Sum(item => (long)item.Json.Length + Encoding.UTF8.GetByteCount(item.Key) + ItemOverhead);
-        var bytesMax = Math.Min(ItemBytesMax, recordBytesMax - RecordRouting.EnvelopeBytes);
+        var bytesMax = Math.Min(ItemBytesMax, recordBytesMax - RecordLimits.EnvelopeBytes);
         return bytes <= bytesMax ? null
             : FormattableString.Invariant($"the call has sent {bytes:N0} bytes of items, and the limit is {bytesMax:N0}. Send fewer or smaller items");
     }
