@@ -7,7 +7,7 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Kafka.Embedded;
-using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Tests;
 using Xunit.Abstractions;
 using TopicReader = Analytics.Actors.Integration.Support.TopicReader;

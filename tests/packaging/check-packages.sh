@@ -60,7 +60,7 @@ install_workshop() { # runs the command that the tool prints
 
 # build.sh has already compiled the libraries, and the tool for this platform.
 compiles_nothing_again() {
-  ! find "$root"/src/Analytics.Actors.{Core,Engine,Charging,Kafka,Storage,Samples,Node}/obj/Release "$root/src/Analytics.Actors.Tool/obj/Release/net11.0/$runtime" \
+  ! find "$root"/src/Analytics.Actors.{Core,Engine,Charging,Kafka,Storage,Modules,Samples,Node}/obj/Release "$root/src/Analytics.Actors.Tool/obj/Release/net11.0/$runtime" \
     -name '*.dll' -newer "$work/started" 2>&1 | grep .
 }
 
@@ -79,7 +79,7 @@ refuses_unused_build() {
 
 has_documentation() {
   local library
-  for library in Core Engine Charging Kafka Storage Node; do
+  for library in Core Engine Charging Kafka Storage Modules Node; do
     has "lib/net11.0/Analytics.Actors.$library.xml" python3 -m zipfile -l "$work/packages/Analytics.Actors.$library".*.nupkg || return
   done
 }

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text.Json;
 using Analytics.Actors.Core.Records.Binary;
+using Analytics.Actors.Core.Records.Json;
 
 namespace Analytics.Actors.Core.Modules;
 

@@ -109,5 +109,5 @@ internal sealed record Failure(ModuleCall Call, CallOutcome Outcome, bool Releas
 
     public bool IsTimeout => Outcome.Kind == CallOutcomeKind.Timeout;
 
-    public bool IsFinal => Outcome.Kind != CallOutcomeKind.Deferred && !Stations.Retries.IsRetried(Call.Module, Call.Id.Attempt, Outcome);
+    public bool IsFinal => Outcome.Kind != CallOutcomeKind.Deferred && !Retries.IsRetried(Call.Module, Call.Id.Attempt, Outcome);
 }

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Modules.Code;
 
 namespace Analytics.Actors.Node.Configuration;
 

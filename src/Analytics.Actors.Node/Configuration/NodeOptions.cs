@@ -5,7 +5,8 @@ using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Kafka;
-using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Modules.Code;
+using Analytics.Actors.Modules.Workers;
 
 namespace Analytics.Actors.Node.Configuration;
 
@@ -194,7 +195,7 @@ internal sealed record NodeOptions
             DeadLetters = DeadLetterOptions.Read(root.Section("deadLetters")),
             Pools = pools,
             Workers = workers,
-            Code = CodeOptions.Read(root.Section("code"), directory, outside),
+            Code = CodeSection.Read(root.Section("code"), directory, outside),
             Roles = NodeRoles.Read(root.Find("roles")),
             Advertise = NodeRoles.ReadAddress(root.Find("advertise")),
             Http = http,

@@ -1,6 +1,6 @@
 using System.Text.Json;
 using Analytics.Actors.Core.Configuration;
-using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Modules.Workers;
 
 namespace Analytics.Actors.Node.Configuration;
 

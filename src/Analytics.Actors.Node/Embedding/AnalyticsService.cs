@@ -1,11 +1,12 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Modules.Code.Services;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Http;
 using Analytics.Actors.Node.LogEvents;
-using Analytics.Actors.Node.Modules.Services;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;

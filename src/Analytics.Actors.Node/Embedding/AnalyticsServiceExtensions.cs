@@ -1,8 +1,9 @@
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Modules.Code;
+using Analytics.Actors.Modules.Code.Plain;
+using Analytics.Actors.Modules.Code.Services;
 using Analytics.Actors.Node.Embedding;
 using Analytics.Actors.Node.Modules;
-using Analytics.Actors.Node.Modules.Plain;
-using Analytics.Actors.Node.Modules.Services;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 

@@ -1,9 +1,10 @@
 using System.Reflection;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Modules.Code;
+using Analytics.Actors.Modules.Code.Services;
+using Analytics.Actors.Modules.Workers;
+using Analytics.Actors.Modules.Workers.Output;
 using Analytics.Actors.Node.Modules;
-using Analytics.Actors.Node.Modules.Services;
-using Analytics.Actors.Node.Workers;
-using Analytics.Actors.Node.Workers.Output;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 

@@ -1,9 +1,9 @@
 using System.Collections.ObjectModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Analytics.Actors.Modules.Code.Plain;
+using Analytics.Actors.Modules.Code.Plain.Binding;
 using Analytics.Actors.Node.Embedding.Questions;
-using Analytics.Actors.Node.Modules.Plain;
-using Analytics.Actors.Node.Modules.Plain.Binding;
 
 namespace Analytics.Actors.Node.Embedding;
 

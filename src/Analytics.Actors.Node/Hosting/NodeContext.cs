@@ -2,15 +2,17 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Connections;
 using Analytics.Actors.Kafka.Identity;
+using Analytics.Actors.Modules.Code;
+using Analytics.Actors.Modules.Code.Archives;
+using Analytics.Actors.Modules.Code.Services;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting.Calls;
+using Analytics.Actors.Node.Hosting.Deployments;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Hosting.Producing;
 using Analytics.Actors.Node.LogEvents;
 using Analytics.Actors.Node.Logging;
 using Analytics.Actors.Node.Modules;
-using Analytics.Actors.Node.Modules.Archives;
-using Analytics.Actors.Node.Modules.Services;
 using Microsoft.Extensions.Logging;
 
 namespace Analytics.Actors.Node.Hosting;
@@ -29,7 +31,7 @@ internal sealed class NodeContext
         dependencies.Logging.AddProvider(Log);
         Logger = dependencies.Logging.CreateLogger("Analytics.Actors.Node");
         Observer = new NodeObserver(Logger, dependencies.Pipeline, dependencies.Time, options.NodeId);
-        Archives = new CodeCache(options.Code.Deploy, dependencies.Store, dependencies.Time);
+        Archives = new CodeCache(options.Code.Deploy, new StoredArchives(dependencies.Store), dependencies.Time);
         var loader = new ModuleLoader(options.Code, options.WorkersOf, Logger, Observer.Warn, dependencies.Time)
         {
             Archives = Archives, Probes = true, Services = new ModuleServices(dependencies.Logging, Application: dependencies.Application),

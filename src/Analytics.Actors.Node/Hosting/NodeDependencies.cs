@@ -5,8 +5,8 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Kafka;
+using Analytics.Actors.Modules.Code.Services;
 using Analytics.Actors.Node.Hosting.Loop;
-using Analytics.Actors.Node.Modules.Services;
 using Analytics.Actors.Storage;
 using Microsoft.Extensions.Logging;
 

@@ -2,6 +2,8 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Routing;
+using Analytics.Actors.Modules.Code;
+using Analytics.Actors.Modules.Pool;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.History;
 using Analytics.Actors.Node.Hosting.Administration;

@@ -10,6 +10,7 @@ using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Schemas;
 using Analytics.Actors.Kafka.Transactions;
+using Analytics.Actors.Modules.Pool;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.History;
 using Analytics.Actors.Node.History.Feed;
@@ -21,6 +22,7 @@ using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Hosting.Producing;
 using Analytics.Actors.Node.Hosting.Reconfiguration;
+using Analytics.Actors.Storage;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
 
 namespace Analytics.Actors.Node.Hosting;
@@ -171,6 +173,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
                 areShardsIdle: router.ExecutorCount > 1 ? () => router.IsIdle : null)
             {
                 Effects = new EffectCheck(() => context.Pipeline, options.MaxRecordBytes),
+                CodeEntered = () => CrashPoint.Reached(CrashPoint.ModuleRunning),
             },
             message => router.Post(message), log.Add, TimeProvider.System)
         {

@@ -1,6 +1,7 @@
 using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Kafka;
+using Analytics.Actors.Modules.Pool;
 using Analytics.Actors.Node.History;
 using Analytics.Actors.Node.Hosting.Administration;
 using Analytics.Actors.Node.Hosting.Calls;

@@ -1,10 +1,10 @@
 using Akka.Hosting;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Modules.Code.Services;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Http.Fleet;
 using Analytics.Actors.Node.Http.Peers;
 using Analytics.Actors.Node.Http.Stations;
-using Analytics.Actors.Node.Modules.Services;
 using Analytics.Actors.Storage;
 using Microsoft.Extensions.Logging;
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Diagnostics.Tracing;
 using Analytics.Actors.Core;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.LogEvents;
 using Analytics.Actors.Node.Metrics;
@@ -48,7 +49,7 @@ internal sealed class TelemetryExport : IDisposable
                 .UseOtlpExporter(
                     ProtocolOf(endpoint, variables) == Grpc ? OtlpExportProtocol.Grpc : OtlpExportProtocol.HttpProtobuf, endpoint);
             // The exporter serves all three signals. A signal is switched off by giving it no source.
-            if (endpoints.ContainsKey(TraceSignal)) builder.WithTracing(tracing => tracing.AddSource(Traces.Name));
+            if (endpoints.ContainsKey(TraceSignal)) builder.WithTracing(tracing => tracing.AddSource(Activities.Name));
             if (endpoints.ContainsKey(MetricSignal)) builder.WithMetrics(metrics => metrics.AddMeter(NodeMetrics.MeterName));
         });
         if (endpoints.ContainsKey(LogSignal)) logging.AddProvider(new Lines(sdk.GetLoggerFactory()));

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Modules.Workers;
 
 namespace Analytics.Actors.Node.Offline;
 

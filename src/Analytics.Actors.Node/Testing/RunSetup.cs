@@ -1,6 +1,7 @@
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
 

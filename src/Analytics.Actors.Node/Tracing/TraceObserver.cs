@@ -7,9 +7,9 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Windows.Validation;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Stations;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Node.Texts;
-using Analytics.Actors.Node.Workers;
 
 namespace Analytics.Actors.Node.Tracing;
 

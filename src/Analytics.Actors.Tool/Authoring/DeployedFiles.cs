@@ -1,8 +1,9 @@
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Modules.Code;
+using Analytics.Actors.Modules.Code.Archives;
+using Analytics.Actors.Modules.Code.Assemblies;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
-using Analytics.Actors.Node.Modules.Archives;
-using Analytics.Actors.Node.Modules.Assemblies;
 
 namespace Analytics.Actors.Tool.Authoring;
 

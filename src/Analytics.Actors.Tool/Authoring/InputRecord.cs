@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Node.Modules.Plain.Binding;
+using Analytics.Actors.Modules.Code.Plain.Binding;
 
 namespace Analytics.Actors.Tool.Authoring;
 

@@ -6,6 +6,7 @@ using System.Text.Json;
 using Analytics.Actors.Charging;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Tool.Templates;

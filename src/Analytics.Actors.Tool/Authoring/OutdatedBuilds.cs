@@ -1,4 +1,4 @@
-using Analytics.Actors.Node.Modules.Assemblies;
+using Analytics.Actors.Modules.Code.Assemblies;
 
 namespace Analytics.Actors.Tool.Authoring;
 

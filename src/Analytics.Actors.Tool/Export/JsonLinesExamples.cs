@@ -3,7 +3,7 @@ using System.Text;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Records.Json;
-using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Modules.Workers;
 
 namespace Analytics.Actors.Tool.Export;
 

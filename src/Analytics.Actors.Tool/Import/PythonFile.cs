@@ -1,7 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Modules.Workers;
 
 namespace Analytics.Actors.Tool.Import;
 

@@ -2,9 +2,10 @@ using System.Globalization;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Pipeline.History;
+using Analytics.Actors.Modules.Code;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
-using Analytics.Actors.Node.Workers;
 using Analytics.Actors.Tool.Offline;
 using Analytics.Actors.Tool.Terminal;
 

@@ -3,9 +3,10 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Engine.Handlers;
 using Analytics.Actors.Engine.Stations;
+using Analytics.Actors.Modules.Code;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Offline;
-using Analytics.Actors.Node.Workers;
 using Analytics.Actors.Tool.Topics;
 using Google.Protobuf;
 

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Reflection;
-using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Modules.Workers;
 
 namespace Analytics.Actors.Tool.Terminal;
 

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Kafka;
+using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tool.Terminal;
 

@@ -4,9 +4,10 @@ using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Windows.Shaping;
+using Analytics.Actors.Modules.Code;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
-using Analytics.Actors.Node.Workers;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Analytics.Actors.Workshop.Replay;

@@ -4,8 +4,9 @@ using System.Text.Json;
 using Analytics.Actors.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Kafka.Embedded;
+using Analytics.Actors.Modules.Code;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Node.Workers;
 
 namespace Analytics.Actors.Integration.Support;
 

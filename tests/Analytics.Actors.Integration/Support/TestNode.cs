@@ -5,6 +5,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Embedded;
+using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Loop;

@@ -2,6 +2,7 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Authentication;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Metrics;
 
@@ -65,5 +66,5 @@ public class ManagedServiceTests
 
     [Fact]
     public void The_trace_state_travels_with_the_trace_parent() =>
-        Traces.Read(TraceText.Join("00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01", "a=b;c"))!.Value.TraceState.ShouldBe("a=b;c");
+        Activities.Read(TraceText.Join("00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01", "a=b;c"))!.Value.TraceState.ShouldBe("a=b;c");
 }

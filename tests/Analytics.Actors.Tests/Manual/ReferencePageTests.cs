@@ -4,6 +4,7 @@ using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.LogEvents;
 using Analytics.Actors.Node.Metrics;
 using Analytics.Actors.Tests.Tidy;
@@ -69,7 +70,7 @@ public partial class ReferencePageTests
     [Fact]
     public void The_log_event_reference_matches_the_declarations()
     {
-        var rows = typeof(NodeLogEvents).Assembly.GetTypes()
+        var rows = new[] { typeof(NodeLogEvents), typeof(ModuleLogEvents) }.SelectMany(events => events.Assembly.GetTypes())
             .SelectMany(type => type.GetMethods(BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic))
             .SelectMany(method => method.GetCustomAttributes<LoggerMessageAttribute>())
             .Append(new LoggerMessageAttribute(ForwardedLogEvents.AkkaMessage.Id, LogLevel.None, "The message of Akka.NET.") { EventName = "AkkaMessage" })

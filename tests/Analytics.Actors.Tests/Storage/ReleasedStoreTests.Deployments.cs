@@ -1,6 +1,7 @@
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Engine.Checkpoints;
-using Analytics.Actors.Node.Modules.Archives;
+using Analytics.Actors.Modules.Code.Archives;
+using Analytics.Actors.Node.Hosting.Deployments;
 using Analytics.Actors.Storage;
 using static Analytics.Actors.Tests.Storage.ReleasedStore;
 
@@ -29,7 +30,7 @@ public sealed partial class ReleasedStoreTests
 
         var deployment = await store.ReadDeploymentAsync(default);
         deployment.Notices.ShouldHaveSingleItem().Text.ShouldStartWith($"Module service was rolled back to the code of version {(IsEighth(name) ? 3 : 4)}");
-        using var cache = new CodeCache(isAllowed: true, store, TimeProvider.System);
+        using var cache = new CodeCache(isAllowed: true, new StoredArchives(store), TimeProvider.System);
         await cache.FetchAsync(deployment, default);
         ServiceCodeIn(deployment.Archive!).ShouldContain("module_input[\"missing\"]");
         ServiceCodeIn(deployment.ArchiveOf(Service)!).ShouldContain("module_input[\"number\"]");

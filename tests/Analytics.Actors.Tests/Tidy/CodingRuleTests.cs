@@ -61,9 +61,10 @@ public partial class CodingRuleTests
         ["Charging"] = ["Core", "Engine"],
         ["Kafka"] = ["Core", "Engine"],
         ["Storage"] = ["Core", "Engine"],
+        ["Modules"] = ["Core"],
         ["Samples"] = ["Core", "Charging"],
         // Node references Samples only to ship its assembly.
-        ["Node"] = ["Core", "Engine", "Charging", "Kafka", "Storage", "Samples"],
+        ["Node"] = ["Core", "Engine", "Charging", "Kafka", "Storage", "Modules", "Samples"],
         ["Simulation"] = ["Core", "Engine", "Charging"],
     };
 

@@ -4,6 +4,7 @@ using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Devices;
 using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Kafka;
+using Analytics.Actors.Modules.Pool;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Storage.Sqlite;
 using Analytics.Actors.Tool.Cli;
@@ -25,6 +26,7 @@ public partial class LayerTests
     [InlineData(typeof(OcppProtocol))]
     [InlineData(typeof(DataConsumer))]
     [InlineData(typeof(SqliteCheckpointStore))]
+    [InlineData(typeof(ModulePool))]
     [InlineData(typeof(NodeHost))]
     [InlineData(typeof(CommandRoot))]
     [InlineData(typeof(BenchScenarios))]

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Node.Modules.Plain.Binding;
+using Analytics.Actors.Modules.Code.Plain.Binding;
 
 namespace Analytics.Actors.Node.Embedding.Questions;
 

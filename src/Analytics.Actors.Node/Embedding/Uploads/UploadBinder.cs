@@ -3,7 +3,7 @@ using System.Text.Json;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Kafka.Groups;
-using Analytics.Actors.Node.Modules.Plain.Binding;
+using Analytics.Actors.Modules.Code.Plain.Binding;
 using static Analytics.Actors.Node.History.Feed.UploadFields;
 
 namespace Analytics.Actors.Node.Embedding.Uploads;

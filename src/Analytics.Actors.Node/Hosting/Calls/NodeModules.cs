@@ -3,12 +3,13 @@ using Analytics.Actors.Charging;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Suspensions;
+using Analytics.Actors.Modules.Code;
+using Analytics.Actors.Modules.Code.Archives;
+using Analytics.Actors.Modules.Code.Assemblies;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.LogEvents;
 using Analytics.Actors.Node.Metrics;
 using Analytics.Actors.Node.Modules;
-using Analytics.Actors.Node.Modules.Archives;
-using Analytics.Actors.Node.Modules.Assemblies;
-using Analytics.Actors.Node.Workers;
 using Microsoft.Extensions.Logging;
 
 namespace Analytics.Actors.Node.Hosting.Calls;

@@ -4,8 +4,9 @@ using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Engine.Shards.Outages;
 using Analytics.Actors.Engine.Stations;
 using Analytics.Actors.Engine.Suspensions;
+using Analytics.Actors.Modules.Pool;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
-using Analytics.Actors.Node.Workers;
 
 namespace Analytics.Actors.Node.Hosting.Calls;
 

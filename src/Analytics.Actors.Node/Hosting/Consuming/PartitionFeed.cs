@@ -3,6 +3,7 @@ using Analytics.Actors.Engine.Fetching;
 using Analytics.Actors.Engine.Sources;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Schemas;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Metrics;
 using Analytics.Actors.Storage;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
@@ -35,7 +36,7 @@ internal sealed class PartitionFeed(
 
     public bool CanMove => request.Stream == FetchStream.Front;
 
-    public bool WantsTraces => Traces.IsEnabled;
+    public bool WantsTraces => Activities.IsEnabled;
 
     /// <summary>True if a transform reads headers in any configuration version that applies from the first offset on.</summary>
     public bool WantsHeaders => wantsHeaders ??= opening.Rules.Rules.Any(rules => NeedsHeadersAt(Math.Max(rules.FromOffset, next)));

@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Text.Unicode;
 using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Sources;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Metrics;
 
 namespace Analytics.Actors.Node.Hosting.Consuming;
@@ -21,7 +22,7 @@ internal sealed class RecordTraces(string group, double ratio, Func<ShardId, boo
     /// <summary>Creates spans for the records of a run that affect this node's shards.</summary>
     public void Trace(RoutedRun run)
     {
-        if (Traces.IsEnabled) run.Trace(isHere, ContinueIn(run.Partition));
+        if (Activities.IsEnabled) run.Trace(isHere, ContinueIn(run.Partition));
     }
 
     // A separate method, because the closure would otherwise be allocated for every run, even without tracing.
@@ -30,7 +31,7 @@ internal sealed class RecordTraces(string group, double ratio, Func<ShardId, boo
 
     private string? Continue(TopicPartition partition, long offset, long timestampMs, string? own)
     {
-        if (Traces.Read(own) is { } context) return Traces.Received(partition, offset, group, context) ?? own;
+        if (Activities.Read(own) is { } context) return Traces.Received(partition, offset, group, context) ?? own;
         return ratio > 0 && Begin(partition, offset, timestampMs) is { } begun ? Traces.Received(partition, offset, group, begun) : null;
     }
 

@@ -1,13 +1,14 @@
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Cluster;
+using Analytics.Actors.Modules.Code;
+using Analytics.Actors.Modules.Code.Archives;
 using Analytics.Actors.Node.Hosting.Administration;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Node.Hosting.Reconfiguration;
 using Analytics.Actors.Node.Hosting.Rehearsals;
 using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
 using Analytics.Actors.Node.Modules;
-using Analytics.Actors.Node.Modules.Archives;
 using Analytics.Actors.Storage;
 
 namespace Analytics.Actors.Node.Hosting.Deployments;

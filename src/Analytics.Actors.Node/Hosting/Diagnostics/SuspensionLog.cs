@@ -1,4 +1,5 @@
 using Analytics.Actors.Engine.Suspensions;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.LogEvents;
 using Microsoft.Extensions.Logging;
 

@@ -6,6 +6,7 @@ using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Kafka;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Metrics;
 using Analytics.Actors.Storage;
@@ -32,7 +33,7 @@ internal sealed class OutputRecords(NodeObserver observer, TimeProvider time)
             observer.SendEnded(entry.Destination.Topic, time.GetElapsedTime(begun), outcome.Result == SendResult.Sent);
             if (outcome.Result == SendResult.Sent) CrashPoint.Reached(CrashPoint.OutboxSent);
             if (outcome.Result == SendResult.Sent) activity?.SetTag("kafka.offset", outcome.Offset);
-            else if (activity is not null) Traces.Fail(activity, outcome.Result.ToString().ToLowerInvariant(), outcome.Error);
+            else if (activity is not null) Activities.Fail(activity, outcome.Result.ToString().ToLowerInvariant(), outcome.Error);
             activity?.Dispose();
             done(state, outcome);
         });

@@ -3,6 +3,7 @@ using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Kafka;
+using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Membership;

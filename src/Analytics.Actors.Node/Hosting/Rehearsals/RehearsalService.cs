@@ -1,10 +1,11 @@
 using System.Collections.Concurrent;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Modules.Code;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
 using Analytics.Actors.Node.Modules;
-using Analytics.Actors.Node.Workers;
 
 namespace Analytics.Actors.Node.Hosting.Rehearsals;
 

@@ -3,12 +3,14 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Stations;
+using Analytics.Actors.Modules.Code;
+using Analytics.Actors.Modules.Code.Services;
+using Analytics.Actors.Modules.Pool;
+using Analytics.Actors.Modules.Workers;
+using Analytics.Actors.Modules.Workers.Output;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
 using Analytics.Actors.Node.Modules;
-using Analytics.Actors.Node.Modules.Services;
-using Analytics.Actors.Node.Workers;
-using Analytics.Actors.Node.Workers.Output;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Analytics.Actors.Node.Hosting.Rehearsals;

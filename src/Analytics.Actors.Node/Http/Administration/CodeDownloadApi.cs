@@ -1,8 +1,8 @@
+using Analytics.Actors.Modules.Code.Archives;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Deployments;
 using Analytics.Actors.Node.Http.Access;
-using Analytics.Actors.Node.Modules.Archives;
 using Analytics.Actors.Storage;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;

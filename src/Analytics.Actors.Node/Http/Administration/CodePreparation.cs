@@ -1,11 +1,11 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Routing;
+using Analytics.Actors.Modules.Code.Archives;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Node.Hosting.Deployments;
 using Analytics.Actors.Node.Http.Peers;
-using Analytics.Actors.Node.Modules.Archives;
 using Microsoft.AspNetCore.Http;
 
 namespace Analytics.Actors.Node.Http.Administration;

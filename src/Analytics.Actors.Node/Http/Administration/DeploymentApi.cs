@@ -1,6 +1,8 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Routing;
+using Analytics.Actors.Modules.Code.Archives;
+using Analytics.Actors.Modules.Code.Assemblies;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Administration;
@@ -10,8 +12,6 @@ using Analytics.Actors.Node.Hosting.Rehearsals;
 using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
 using Analytics.Actors.Node.Http.Access;
 using Analytics.Actors.Node.Http.Peers;
-using Analytics.Actors.Node.Modules.Archives;
-using Analytics.Actors.Node.Modules.Assemblies;
 using Analytics.Actors.Storage;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;

@@ -2,6 +2,8 @@ using System.Diagnostics;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Modules.Code;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Http.Stations;
 using Analytics.Actors.Node.Metrics;
@@ -44,9 +46,9 @@ internal sealed class ModuleInvoker(IModuleAccess node, StationFinder stations, 
             var begun = Stopwatch.GetTimestamp();
             input = ReceivedInput.AsTriggered(input, configured, node.Pipeline);
             var moduleCall = new ModuleCall(default, configured, input) { TraceParents = traceParent is null ? [] : [traceParent] };
-            using var activity = code is Workers.PythonModule ? null : Traces.BeginCall(moduleCall);
+            using var activity = code is PythonModule ? null : Activities.BeginCall(moduleCall);
             // Module code may block, so it runs on a dedicated thread. The node needs the thread pool to stay in its cluster.
-            call = code is Workers.PythonModule python
+            call = code is PythonModule python
                 ? python.CallAsync(moduleCall, limit.Token).AsTask()
                 : Task.Factory.StartNew(
                     () =>
@@ -57,7 +59,7 @@ internal sealed class ModuleInvoker(IModuleAccess node, StationFinder stations, 
             CallOutcome outcome;
             try
             {
-                outcome = Workers.ModuleErrors.Outcome(await call.WaitAsync(limit.Token).ConfigureAwait(false));
+                outcome = ModuleErrors.Outcome(await call.WaitAsync(limit.Token).ConfigureAwait(false));
             }
             catch (OperationCanceledException) when (limit.IsCancellationRequested)
             {
@@ -66,10 +68,10 @@ internal sealed class ModuleInvoker(IModuleAccess node, StationFinder stations, 
             }
             catch (Exception failure)
             {
-                outcome = Workers.ModuleErrors.Outcome(failure);
+                outcome = ModuleErrors.Outcome(failure);
             }
 
-            if (activity is not null) Traces.EndCall(activity, outcome);
+            if (activity is not null) Activities.EndCall(activity, outcome);
             return (outcome, Stopwatch.GetElapsedTime(begun));
         }
         finally

@@ -1,8 +1,9 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Modules.Code;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Modules;
-using Analytics.Actors.Node.Workers;
 
 namespace Analytics.Actors.Node.Http.Monitoring;
 

@@ -6,11 +6,12 @@ using Analytics.Actors.Engine.Batches;
 using Analytics.Actors.Engine.Forecasts;
 using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Engine.Shards;
+using Analytics.Actors.Modules.Code;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Http.Peers;
 using Analytics.Actors.Node.Modules;
-using Analytics.Actors.Node.Workers;
 
 namespace Analytics.Actors.Node.Http.Monitoring;
 

@@ -6,11 +6,11 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Engine.Cluster;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Http.Access;
 using Analytics.Actors.Node.LogEvents;
 using Analytics.Actors.Node.Membership.Peers;
-using Analytics.Actors.Node.Workers;
 using Microsoft.Extensions.Logging;
 
 namespace Analytics.Actors.Node.Http.Peers;

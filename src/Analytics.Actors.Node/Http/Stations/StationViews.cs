@@ -14,6 +14,7 @@ using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Engine.Stations;
 using Analytics.Actors.Engine.Stations.Timers;
+using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Http.Fleet;
 using Analytics.Actors.Node.Http.Peers;

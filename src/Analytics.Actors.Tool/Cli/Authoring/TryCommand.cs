@@ -9,6 +9,7 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Engine.Positions;
 using Analytics.Actors.Engine.Replays;
 using Analytics.Actors.Engine.Stations.Items;
+using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Configuration.PipelineTables;
 using Analytics.Actors.Node.Http.Stations;

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Tool.Evaluation;

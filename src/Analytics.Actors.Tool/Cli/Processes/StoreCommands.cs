@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.History.Journal;
 using Analytics.Actors.Node.Hosting;

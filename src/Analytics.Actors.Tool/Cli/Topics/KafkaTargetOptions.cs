@@ -6,6 +6,7 @@ using System.Text.Json.Nodes;
 using Analytics.Actors.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Kafka;
+using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tool.Cli.Administration;
 using Analytics.Actors.Tool.Topics;

@@ -6,8 +6,8 @@ using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Replays;
+using Analytics.Actors.Modules.Code.Isolation;
 using Analytics.Actors.Node.Http.Stations;
-using Analytics.Actors.Node.Modules.Isolation;
 using Analytics.Actors.Tests.Engine;
 
 namespace Analytics.Actors.Tests.Core.Modules;

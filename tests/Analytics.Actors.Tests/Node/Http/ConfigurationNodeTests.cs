@@ -7,6 +7,7 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Embedded;
+using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Storage.Sqlite;
 using Analytics.Actors.Tests.Core.Pipeline;

@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Tests.Core.Pipeline;
 using Analytics.Actors.Tests.Node.Workers;

@@ -5,6 +5,7 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Kafka;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Embedding;
 using Analytics.Actors.Node.LogEvents;
@@ -47,7 +48,7 @@ public partial class LogEventTests
 
     private static readonly List<(MethodInfo Method, LoggerMessageAttribute Event)> Declarations =
     [
-        .. typeof(NodeLogEvents).Assembly.GetTypes()
+        .. new[] { typeof(NodeLogEvents), typeof(ModuleLogEvents) }.SelectMany(events => events.Assembly.GetTypes())
             .SelectMany(type => type.GetMethods(BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic))
             .SelectMany(method => method.GetCustomAttributes<LoggerMessageAttribute>().Select(declared => (method, declared))),
     ];

@@ -8,6 +8,7 @@ using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Engine.Sources;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Embedded;
+using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting.Consuming;
 using Analytics.Actors.Node.Http.Engine.Protocol;

@@ -3,7 +3,7 @@ using System.Text.Json;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
-using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Tests.Core.Pipeline;
 using Analytics.Actors.Tests.Core.Windows;
 using Analytics.Actors.Tests.Node.Hosting.Deployments;

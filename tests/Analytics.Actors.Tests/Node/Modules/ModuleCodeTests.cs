@@ -2,9 +2,10 @@ using System.Runtime.CompilerServices;
 using Analytics.Actors.Charging;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Modules.Code;
+using Analytics.Actors.Modules.Code.Services;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
-using Analytics.Actors.Node.Modules.Services;
 using Analytics.Actors.Tests.Core.Modules;
 
 namespace Analytics.Actors.Tests.Node.Modules;

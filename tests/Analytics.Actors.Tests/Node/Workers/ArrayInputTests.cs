@@ -9,7 +9,7 @@ using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Shaping;
 using Analytics.Actors.Engine.Stations.Snapshots;
-using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Tests.Core.Records;
 
 namespace Analytics.Actors.Tests.Node.Workers;

@@ -1,6 +1,6 @@
 using System.Diagnostics;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Node.Workers;
 using Analytics.Actors.Tests.Tool.Cli;
 using static Analytics.Actors.Tests.Node.Workers.ModuleFolder;
 

@@ -1,5 +1,5 @@
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Tests.Engine;
 using static Analytics.Actors.Tests.Engine.SmallPipelines;
 

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Modules.Workers;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Analytics.Actors.Tests.Node.Workers;

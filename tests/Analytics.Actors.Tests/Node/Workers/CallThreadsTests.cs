@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Tests.Core.Pipeline;
 using Analytics.Actors.Tests.Engine;
 using Analytics.Actors.Tests.Kafka;

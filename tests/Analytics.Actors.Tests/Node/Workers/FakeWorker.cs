@@ -1,6 +1,6 @@
 using System.Text;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Modules.Workers;
 
 namespace Analytics.Actors.Tests.Node.Workers;
 

@@ -1,5 +1,6 @@
+using Analytics.Actors.Modules.Code;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Modules;
-using Analytics.Actors.Node.Workers;
 using static Analytics.Actors.Tests.Node.Workers.ModuleFolder;
 
 namespace Analytics.Actors.Tests.Node.Workers;

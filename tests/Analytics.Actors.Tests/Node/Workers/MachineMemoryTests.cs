@@ -1,4 +1,4 @@
-using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Modules.Workers;
 
 namespace Analytics.Actors.Tests.Node.Workers;
 

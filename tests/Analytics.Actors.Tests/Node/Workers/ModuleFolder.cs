@@ -3,9 +3,10 @@ using System.Text;
 using Analytics.Actors.Charging;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Modules.Code;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
-using Analytics.Actors.Node.Workers;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Analytics.Actors.Tests.Node.Workers;

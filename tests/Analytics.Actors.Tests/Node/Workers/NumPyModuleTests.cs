@@ -1,6 +1,6 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Windows.Shaping;
-using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Modules.Workers;
 using static Analytics.Actors.Tests.Node.Workers.ModuleFolder;
 
 namespace Analytics.Actors.Tests.Node.Workers;

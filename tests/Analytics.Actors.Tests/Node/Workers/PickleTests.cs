@@ -4,7 +4,7 @@ using System.Text;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Windows.Shaping;
-using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Tests.Core.Records;
 
 namespace Analytics.Actors.Tests.Node.Workers;

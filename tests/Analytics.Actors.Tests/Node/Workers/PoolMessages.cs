@@ -1,6 +1,6 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Engine.Nodes;
-using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Modules.Workers;
 
 namespace Analytics.Actors.Tests.Node.Workers;
 

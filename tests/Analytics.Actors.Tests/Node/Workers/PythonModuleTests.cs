@@ -3,9 +3,10 @@ using System.Diagnostics;
 using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Charging;
+using Analytics.Actors.Modules.Code;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
-using Analytics.Actors.Node.Workers;
 using Microsoft.Extensions.Logging;
 
 namespace Analytics.Actors.Tests.Node.Workers;

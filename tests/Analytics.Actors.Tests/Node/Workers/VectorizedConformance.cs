@@ -3,6 +3,7 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Modules.Pool;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Tests.Kafka;
 

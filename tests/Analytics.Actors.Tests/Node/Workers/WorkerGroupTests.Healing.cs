@@ -1,5 +1,5 @@
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Modules.Workers;
 
 namespace Analytics.Actors.Tests.Node.Workers;
 

@@ -1,6 +1,6 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Tests.Core.Pipeline;
 using Microsoft.Extensions.Logging.Abstractions;
 

@@ -4,6 +4,7 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Embedded;
+using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tests.Core.Pipeline;
 using Analytics.Actors.Tests.Kafka;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
-using Analytics.Actors.Node.Modules.Archives;
+using Analytics.Actors.Modules.Code.Archives;
 using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Tool.Cli.Administration.Deploying;

@@ -1,9 +1,10 @@
 using System.CommandLine;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Modules.Code;
+using Analytics.Actors.Modules.Code.Archives;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Http;
 using Analytics.Actors.Node.Http.Administration;
-using Analytics.Actors.Node.Modules.Archives;
 using Analytics.Actors.Tool.RecordFiles;
 using Analytics.Actors.Tool.Terminal;
 using Analytics.Actors.Tool.Topics;

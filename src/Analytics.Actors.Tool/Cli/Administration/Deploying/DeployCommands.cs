@@ -1,12 +1,13 @@
 using System.CommandLine;
 using System.Net;
 using System.Text.Json.Nodes;
+using Analytics.Actors.Modules.Code;
+using Analytics.Actors.Modules.Code.Archives;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
 using Analytics.Actors.Node.Http;
 using Analytics.Actors.Node.Http.Administration;
 using Analytics.Actors.Node.Modules;
-using Analytics.Actors.Node.Modules.Archives;
 using Analytics.Actors.Tool.Authoring;
 using Analytics.Actors.Tool.RecordFiles;
 using Analytics.Actors.Tool.Reporting;

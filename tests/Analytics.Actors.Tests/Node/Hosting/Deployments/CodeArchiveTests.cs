@@ -1,8 +1,9 @@
 using System.Buffers.Binary;
 using System.IO.Compression;
 using System.Text;
+using Analytics.Actors.Modules.Code;
+using Analytics.Actors.Modules.Code.Archives;
 using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Node.Modules.Archives;
 using Analytics.Actors.Tests.Core.Pipeline;
 using Analytics.Actors.Tests.Engine;
 using Analytics.Actors.Tool.Authoring;

@@ -1,7 +1,8 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Kafka;
+using Analytics.Actors.Modules.Code;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Node.Workers;
 using Analytics.Actors.Tests.Node.Http;
 using Analytics.Actors.Tests.Tool.Cli;
 using Analytics.Actors.Tests.Tool.Recompute;

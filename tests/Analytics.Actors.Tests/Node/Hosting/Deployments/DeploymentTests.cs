@@ -1,7 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
+using Analytics.Actors.Modules.Code;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Node.Workers;
 using Analytics.Actors.Tests.Node.Http;
 
 namespace Analytics.Actors.Tests.Node.Hosting.Deployments;

@@ -2,6 +2,7 @@ using System.Threading.Channels;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Modules.Pool;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Tests.Core.Pipeline;
 using Analytics.Actors.Tests.Engine;

@@ -1,9 +1,10 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Modules.Code;
+using Analytics.Actors.Modules.Code.Assemblies;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
-using Analytics.Actors.Node.Modules.Assemblies;
 using Analytics.Actors.Tests.Core.Modules;
 using Analytics.Actors.Tests.Node.Hosting.Deployments;
 using Analytics.Actors.Tests.Node.Workers;

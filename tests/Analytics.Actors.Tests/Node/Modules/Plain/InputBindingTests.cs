@@ -3,8 +3,9 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Modules.Code;
+using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Modules;
-using Analytics.Actors.Node.Workers;
 using Analytics.Actors.Tests.Core.Modules;
 using static Analytics.Actors.Tests.Node.Modules.Plain.PlainRun;
 

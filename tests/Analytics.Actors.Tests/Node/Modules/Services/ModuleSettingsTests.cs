@@ -1,8 +1,9 @@
 using System.ComponentModel.DataAnnotations;
+using Analytics.Actors.Modules.Code;
+using Analytics.Actors.Modules.Code.Services;
+using Analytics.Actors.Modules.Workers;
+using Analytics.Actors.Modules.Workers.Output;
 using Analytics.Actors.Node.Modules;
-using Analytics.Actors.Node.Modules.Services;
-using Analytics.Actors.Node.Workers;
-using Analytics.Actors.Node.Workers.Output;
 using Analytics.Actors.Tests.Node.Modules.Plain;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
