@@ -11,6 +11,7 @@ using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Engine.Sources;
 using Analytics.Actors.Engine.Stations.Items;
+using Analytics.Actors.Engine.Views;
 
 namespace Analytics.Actors.Engine.Nodes;
 
@@ -143,7 +144,7 @@ internal abstract class VirtualTimeNode
         foreach (var shard in core.Running) shard.FirstEntries.Read(record, 0);
     }
 
-    protected Shard? Find(ShardId shard) => core.Find(shard);
+    protected ReadOnlyShard? Find(ShardId shard) => new ReadOnlyNode(core).Find(shard);
 
     protected abstract void OnEvent(ShardEvent happened);
 

@@ -5,6 +5,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Engine.Shards;
+using Analytics.Actors.Engine.Views;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Hosting.Loop;
@@ -93,7 +94,7 @@ internal static class NodeApi
     private static async Task<JsonNode> ModulesAsync(NodeFacade node)
     {
         var open = await AskAsync(node, shards => shards.SelectManyAsync(WorkViews.OpenBatches));
-        var scores = await AskAsync(node, shards => shards.SelectManyAsync(shard => shard.Scores.Modules));
+        var scores = await AskAsync(node, shards => shards.SelectManyAsync(shard => shard.Scores));
         return WorkViews.Modules(
             node, open.AggregateBy(count => count.Key, 0, (sum, count) => sum + count.Value).ToDictionary(StringComparer.Ordinal),
             scores.ToLookup(module => module.Key, module => module.Value, StringComparer.Ordinal),
@@ -115,7 +116,7 @@ internal static class NodeApi
     internal static Task<T> AskAsync<T>(IShardAccess node, Func<ShardRouter, Task<T>> query) => QueryAsync(node, () => query(node.Shards!));
 
     /// <inheritdoc cref="ShardRouter.AskShard"/>
-    internal static Task<T> AskShardAsync<T>(IShardAccess node, ShardId shard, Func<Shard?, T> query) =>
+    internal static Task<T> AskShardAsync<T>(IShardAccess node, ShardId shard, Func<ReadOnlyShard?, T> query) =>
         AskAsync(node, shards => shards.AskShard(shard, query));
 
     internal static Task<bool> RunsAsync(IShardAccess node, ShardId shard) => AskShardAsync(node, shard, running => running is not null);
@@ -124,7 +125,7 @@ internal static class NodeApi
         AskAsync(node, shards => shards.SumAsync(shard => shard.StationCount));
 
     /// <summary>Queries the running shards one after the other, so that records are processed in between.</summary>
-    internal static async Task<IReadOnlyList<T>> AskShardsAsync<T>(IShardAccess node, Func<Shard, IEnumerable<T>> query)
+    internal static async Task<IReadOnlyList<T>> AskShardsAsync<T>(IShardAccess node, Func<ReadOnlyShard, IEnumerable<T>> query)
     {
         List<T> results = [];
         foreach (var shard in await AskAsync(node, shards => shards.SelectAsync(shard => shard.Id)))

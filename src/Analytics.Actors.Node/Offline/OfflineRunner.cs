@@ -52,13 +52,13 @@ internal sealed class OfflineRunner : VirtualTimeNode
 
     /// <summary>Returns the forecast series as the station's window has it now, or null if the window has no data.</summary>
     public MeasuredSeries? Measured(ShardId shard, string station, ForecastConfiguration forecast) =>
-        Find(shard)?.Stations.GetValueOrDefault(station)?.Windows.Find(forecast.Topic) is { HasInput: true } window
+        Find(shard)?.FindResident(station)?.FindWindow(forecast.Topic) is { HasInput: true } window
             ? window.FindMeasured(forecast.Of)
             : null;
 
     /// <summary>Returns the entries that a device has now in the lookups that read a topic.</summary>
     public IReadOnlyList<DeviceEntry> EntriesOf(ShardId shard, string device) =>
-        Find(shard)?.Stations.GetValueOrDefault(device)?.Device?.EntriesOf(device) ?? [];
+        Find(shard)?.FindResident(device)?.DeviceEntries ?? [];
 
     /// <summary>
     /// Returns the station whose <see cref="Measured"/> series the event may have changed, or null if it changes no window.

@@ -1,6 +1,7 @@
 using System.Text;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Shards;
+using Analytics.Actors.Engine.Views;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Embedded;
 using Analytics.Actors.Node.Configuration;
@@ -101,12 +102,12 @@ public sealed class AnalyticsTestHost : IAsyncDisposable
         var sent = await producer.ProduceAsync(topic, message, cancellation).ConfigureAwait(false);
         await WaitAsync(() => Node.Running!.Shards.AskShard(new(0), HasApplied), cancellation).ConfigureAwait(false);
 
-        bool HasApplied(Shard? shard)
+        bool HasApplied(ReadOnlyShard? shard)
         {
-            if (shard is not { ArrivalCount: 0, Outputs: var outputs }) return false;
+            if (shard is not { ArrivalCount: 0 }) return false;
             var hasRead = shard.Positions.GetValueOrDefault(new CorePartition(topic, 0))?.Next > sent.Offset.Value;
             // A device forwards its items to their stations through the outbox.
-            var isForwarding = outputs.IsWaiting || outputs.Outbox.Count > outputs.Outbox.OutputCount;
+            var isForwarding = shard.IsForwarding;
             return hasRead && !isForwarding;
         }
     }

@@ -38,8 +38,8 @@ internal sealed class DemoNode(NodeHost node, NodeServer server) : IDemoCluster
         shard.AppliedByTopic.Where(topic => sources.Contains(topic.Key)).Sum(topic => topic.Value)));
 
     public Task<IReadOnlyList<AppliedChecksum>> ChecksumsAsync() => WatchAsync(node.Running!.Shards
-        .SelectManyAsync(shard => shard.DedupOffsets.Sources.Where(dedup => dedup.Log != shard.BatchLog && dedup.Dedup.AppliedCount > 0)
-            .Select(dedup => AppliedChecksum.Of(shard.Id, dedup.Source, dedup.Dedup.AppliedCount, dedup.Dedup.AppliedHash))));
+        .SelectManyAsync(shard => shard.Applied.Where(events => events.Count > 0)
+            .Select(events => AppliedChecksum.Of(shard.Id, events.Source, events.Count, events.Hash))));
 
     public Task<DemoActivity> ReadAsync() => WatchAsync(ReadActivityAsync());
 
@@ -59,10 +59,10 @@ internal sealed class DemoNode(NodeHost node, NodeServer server) : IDemoCluster
     private async Task<string> DescribePendingWorkAsync()
     {
         var shards = await node.Running!.Shards.SelectAsync(shard => (
-            Calls: shard.Stations.Values.Sum(station => station.Calls.Count),
-            Batches: shard.Batches.Batches.Count + shard.Batches.WaitingRevisions,
-            Outputs: shard.Outputs.Outbox.Count,
-            Timers: shard.Stations.Values.Count(station => station.NextDueMs is { } due && due - DemoFeed.NowMs < 2_000)))
+            Calls: shard.Residents.Sum(station => station.CallCount),
+            Batches: shard.Batches.UnfinishedCount + shard.Batches.WaitingRevisions,
+            Outputs: shard.OutboxCount,
+            Timers: shard.Residents.Count(station => station.NextDueMs is { } due && due - DemoFeed.NowMs < 2_000)))
             .ConfigureAwait(false);
         if (shards.Count < node.Options.Shards) return $"only {shards.Count} of {node.Options.Shards} shards are running";
         var calls = shards.Sum(shard => shard.Calls);
@@ -91,7 +91,8 @@ internal sealed class DemoNode(NodeHost node, NodeServer server) : IDemoCluster
         };
         if (node.Running?.Shards is not { } shards) return activity;
         var stations = (int)await shards.SumAsync(shard => shard.StationCount).ConfigureAwait(false);
-        var open = (await shards.SelectManyAsync(shard => shard.Batches.Batches.Keys).ConfigureAwait(false)).GroupBy(key => key.Module)
+        var open = (await shards.SelectManyAsync(shard => shard.Batches.Unfinished.Select(batch => batch.Module)).ConfigureAwait(false))
+            .GroupBy(module => module)
             .ToDictionary(group => group.Key, group => group.LongCount());
         return activity with { Stations = stations, OpenBatchesByModule = open, LagByTopic = await LagsAsync().ConfigureAwait(false) };
     }

@@ -55,6 +55,6 @@ public class OfflineAlertTests(ITestOutputHelper output)
 
         string Log() => string.Join('\n', node.Log.Lines);
 
-        async Task<bool> IsInMemoryAsync() => (await node.Host.Running!.Shards.SelectAsync(shard => shard.Stations.ContainsKey(Silent))).Single();
+        async Task<bool> IsInMemoryAsync() => (await node.Host.Running!.Shards.SelectAsync(shard => shard.FindResident(Silent) is not null)).Single();
     }
 }

@@ -120,14 +120,14 @@ internal sealed class TestNode : IAsyncDisposable
     }
 
     /// <summary>Reads all shards at one moment, which requires a node with one executor.</summary>
-    public async Task<T> AskAsync<T>(Func<NodeCore, T> query) => (await Host.Running!.Shards.AskAll(query)).ShouldHaveSingleItem();
+    public async Task<T> AskAsync<T>(Func<NodeCore, T> query) =>
+        await LoopQuery<NodeCore>.Post(Host.Running!.Shards.MailboxOf(0), query);
 
     /// <summary>
     /// Returns the number of applied station events per source topic. The counts survive restarts, because deduplication offsets are checkpointed.
     /// </summary>
     public async Task<Dictionary<string, long>> AppliedAsync() =>
-        (await Host.Running!.Shards.SelectManyAsync(shard => shard.DedupOffsets.Sources.Where(entry => entry.Log != shard.BatchLog)
-            .Select(entry => (entry.Source.Topic, entry.Dedup.AppliedCount))))
+        (await Host.Running!.Shards.SelectManyAsync(shard => shard.Applied.Select(entry => (entry.Source.Topic, AppliedCount: entry.Count))))
         .GroupBy(entry => entry.Topic).ToDictionary(topic => topic.Key, topic => topic.Sum(entry => entry.AppliedCount));
 
     public async ValueTask DisposeAsync()

@@ -27,7 +27,7 @@ public sealed class WholeNodeDefects(WholeNodeDefects.OneTopicNode started) : IC
         var upload = await started.UploadWithAsync("S199");
         BatchTests.StationIds(upload).ShouldBe(stations);
         upload["stations"]!.AsArray().ShouldAllBe(item => (int)item!["saw"]! == 8);
-        (await started.Node.Host.Running!.Shards.SumAsync(shard => shard.Stations.Keys.Count(station => station.StartsWith('S')))).ShouldBe(200);
+        (await started.Node.Host.Running!.Shards.SumAsync(shard => shard.Residents.Count(station => station.Id.StartsWith('S')))).ShouldBe(200);
     }
 
     /// <summary>The node that both tests share. It is started once.</summary>

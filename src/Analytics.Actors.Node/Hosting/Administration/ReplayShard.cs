@@ -3,22 +3,23 @@ using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Engine.Replays;
 using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Engine.Shards;
+using Analytics.Actors.Engine.Views;
 using Analytics.Actors.Node.Hosting.Loop;
 
 namespace Analytics.Actors.Node.Hosting.Administration;
 
 /// <summary>The shard that commits a replay, for as long as this node runs it in one epoch. Create it on the shard's thread.</summary>
-internal sealed class ReplayShard(Shard shard, ShardRouter router, TimeProvider time)
+internal sealed class ReplayShard(ReadOnlyShard shard, ShardRouter router, TimeProvider time)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
 
     public Epoch Epoch { get; } = shard.Epoch;
 
-    public ShardSettings Settings { get; } = shard.Outputs.Settings;
+    public ShardSettings Settings { get; } = shard.Settings;
 
     /// <summary>The time of each module's clock, which is in the past during a backlog.</summary>
     public IReadOnlyDictionary<string, long> ClocksMs { get; } = shard.Settings.Pipeline.Modules.Values.Where(module => module.Enabled)
-        .ToDictionary(module => module.Name, module => shard.Outputs.Clocks.Of(module).At(time.GetUtcNow().ToUnixTimeMilliseconds()));
+        .ToDictionary(module => module.Name, module => shard.ClockMsOf(module, time.GetUtcNow().ToUnixTimeMilliseconds()));
 
     /// <summary>Sends a change of dead letters, and waits until it has committed.</summary>
     /// <exception cref="ReplayInterruptedException">The shard has moved, so the outcome is unknown.</exception>
@@ -32,10 +33,8 @@ internal sealed class ReplayShard(Shard shard, ShardRouter router, TimeProvider 
     /// <exception cref="ReplayInterruptedException">The shard has moved.</exception>
     public async Task DrainAsync(CancellationToken cancellation)
     {
-        await UntilAsync(
-            active => active.Outputs.Outbox.OutputBytes < Settings.OutboxBytesMax / 2
-                && active.Handlers.Queues.All(queue => active.Calls.Modules.IsSuspended(queue.Name) || !queue.Calls.Any(call => call.Trigger.IsReplay)),
-            cancellation).ConfigureAwait(false);
+        await UntilAsync(active => active.OutputBytes < Settings.OutboxBytesMax / 2 && !active.Batches.IsHandlingReplays, cancellation)
+            .ConfigureAwait(false);
         await CommittedAsync(cancellation).ConfigureAwait(false);
     }
 
@@ -43,10 +42,10 @@ internal sealed class ReplayShard(Shard shard, ShardRouter router, TimeProvider 
     {
         long? number = null;
         return UntilAsync(
-            active => active.CommittedNumber >= (number ??= active.CheckpointNumber + (active.Outputs.DeadLetters.IsDirty ? 1 : 0)), cancellation);
+            active => active.CommittedNumber >= (number ??= active.CheckpointNumber + (active.HasUnsavedDeadLetters ? 1 : 0)), cancellation);
     }
 
-    private async Task UntilAsync(Func<Shard, bool> condition, CancellationToken cancellation)
+    private async Task UntilAsync(Func<ReadOnlyShard, bool> condition, CancellationToken cancellation)
     {
         while (true)
         {

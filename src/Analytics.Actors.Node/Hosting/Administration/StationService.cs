@@ -53,7 +53,7 @@ internal sealed class StationService(NodeOptions options, ShardRouter shards, Ch
         var (count, done) = (0, new List<int>());
         // The store is read after the memory, so a station that is passivated in between is not missed.
         var residents = await shards.SelectAsync(shard => (shard.Id, station is not null ? [station]
-            : shard.Stations.Values.Where(HasStateOrTimer).Select(one => one.Id).ToList())).ConfigureAwait(false);
+            : shard.Residents.Where(one => one.HasStateOrTimer(module)).Select(one => one.Id).ToList())).ConfigureAwait(false);
         string[] suffixes = station is null ? [StationRows.WindowKey("", ModuleStateRows.RowName(module))] : [];
         foreach (var (shard, ids) in residents.Where(own => station is null || own.Id == options.ShardOf(station)))
         {
@@ -70,8 +70,6 @@ internal sealed class StationService(NodeOptions options, ShardRouter shards, Ch
         }
 
         return (count, done, null);
-
-        bool HasStateOrTimer(Station one) => one.States?.Of(module).IsEmpty == false || one.ModuleTimers?.NamesOf(module).Any() == true;
     }
 
     private async Task<List<string>> StoredWithTimersAsync(ShardId shard, string module)

@@ -2,6 +2,7 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Engine.Shards;
+using Analytics.Actors.Engine.Views;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Hosting.Loop;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
@@ -61,7 +62,7 @@ internal sealed class ReadProgress(ShardRouter? shards, SourceConsumers? consume
             topic => topic.Key.Shard,
             topic => (topic.Key.Topic, topic.Sum(position => Math.Max(0, (ends[position.Partition] ?? 0) - (position.Next ?? 0)))));
 
-        long? BrokerPositionOf(Shard shard, TopicPartition partition) =>
+        long? BrokerPositionOf(ReadOnlyShard shard, TopicPartition partition) =>
             shard.PositionOf(partition) is { } next ? opener.BrokerPosition(partition, next) : null;
     }
 }

@@ -1,4 +1,5 @@
 using Analytics.Actors.Engine.Shards;
+using Analytics.Actors.Engine.Views;
 
 namespace Analytics.Actors.Node.Hosting.Diagnostics;
 
@@ -9,7 +10,7 @@ namespace Analytics.Actors.Node.Hosting.Diagnostics;
 internal readonly record struct PendingCallStats(int Count, double? OldestSeconds, double? DoneInSeconds)
 {
     /// <summary>Runs on the thread of the shard's executor.</summary>
-    public static (int Count, long? OldestMs) Sample(Shard shard) => (shard.Calls.PendingCount, shard.Calls.OldestPendingMs);
+    public static (int Count, long? OldestMs) Sample(ReadOnlyShard shard) => (shard.Calls.PendingCount, shard.Calls.OldestPendingMs);
 
     public static PendingCallStats Of(IReadOnlyList<(int Count, long? OldestMs)> shards, RecentActivity hour, long nowMs)
     {

@@ -9,6 +9,7 @@ using Analytics.Actors.Engine.Fetching.Merging;
 using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Engine.Shards.Outages;
+using Analytics.Actors.Engine.Views;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Node.Hosting.Consuming;
 using Analytics.Actors.Node.Hosting.Diagnostics;
@@ -147,7 +148,7 @@ internal sealed class NodeLoop
     /// <summary>Makes the loop end after its current iteration.</summary>
     public void End() => isEnding = true;
 
-    private Task<T> Ask<T>(Func<NodeCore, T> query) => LoopQuery<NodeCore>.Post(mailbox, query);
+    private Task<T> Ask<T>(Func<ReadOnlyNode, T> query) => LoopQuery<NodeCore>.Post(mailbox, core => query(new ReadOnlyNode(core)));
 
     private async Task<IReadOnlyList<string>> DescribeHeldAsync()
     {
@@ -155,7 +156,7 @@ internal sealed class NodeLoop
         try
         {
             return await Ask(node => node.Phases.Select(slot => node.Find(slot.Shard) is { } shard
-                ? $"shard {slot.Shard} was not released ({shard.Calls.RunningCount} calls running, {shard.Outputs.Outbox.Count} outputs pending); {Next}"
+                ? $"shard {slot.Shard} was not released ({shard.Calls.RunningCount} calls running, {shard.OutboxCount} outputs pending); {Next}"
                 : $"shard {slot.Shard} was not released because its takeover was still in progress").ToList())
                 .WaitAsync(TimeSpan.FromSeconds(1), time).ConfigureAwait(false);
         }

@@ -2,6 +2,7 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Engine.Shards;
+using Analytics.Actors.Engine.Views;
 
 namespace Analytics.Actors.Node.Hosting.Loop;
 
@@ -17,17 +18,17 @@ internal readonly record struct ShardStatus(ShardId Shard, ShardPhase Phase, Epo
 internal static class ShardQueries
 {
     /// <summary>Runs a query for every running shard on the thread of its executor, and returns the results in shard order.</summary>
-    public static async Task<IReadOnlyList<T>> SelectAsync<T>(this ShardRouter shards, Func<Shard, T> query)
+    public static async Task<IReadOnlyList<T>> SelectAsync<T>(this ShardRouter shards, Func<ReadOnlyShard, T> query)
     {
         var parts = await shards.AskAll(core => core.Running.Select(shard => (shard.Id, Result: query(shard))).ToList()).ConfigureAwait(false);
         return [.. InShardOrder(parts, found => found.Id).Select(found => found.Result)];
     }
 
     /// <summary>Like <see cref="SelectAsync"/>, but concatenates the results. Each sequence is enumerated on the executor's thread.</summary>
-    public static async Task<IReadOnlyList<T>> SelectManyAsync<T>(this ShardRouter shards, Func<Shard, IEnumerable<T>> query) =>
+    public static async Task<IReadOnlyList<T>> SelectManyAsync<T>(this ShardRouter shards, Func<ReadOnlyShard, IEnumerable<T>> query) =>
         [.. (await shards.SelectAsync(shard => query(shard).ToList()).ConfigureAwait(false)).SelectMany(results => results)];
 
-    public static async Task<long> SumAsync(this ShardRouter shards, Func<Shard, long> query) => (await shards.SelectAsync(query).ConfigureAwait(false)).Sum();
+    public static async Task<long> SumAsync(this ShardRouter shards, Func<ReadOnlyShard, long> query) => (await shards.SelectAsync(query).ConfigureAwait(false)).Sum();
 
     /// <summary>Returns every shard that the node manages, in shard order.</summary>
     public static async Task<IReadOnlyList<ShardStatus>> PhasesAsync(this ShardRouter shards) =>
@@ -42,6 +43,6 @@ internal static class ShardQueries
     public static IEnumerable<T> InShardOrder<T>(IEnumerable<IEnumerable<T>> parts, Func<T, ShardId> shardOf) =>
         parts.SelectMany(part => part).DistinctBy(shardOf).OrderBy(result => shardOf(result).Value);
 
-    private static List<ShardStatus> PhasesOf(NodeCore core) =>
+    private static List<ShardStatus> PhasesOf(ReadOnlyNode core) =>
         [.. core.Phases.Select(slot => new ShardStatus(slot.Shard, slot.Phase, core.Find(slot.Shard)?.Epoch, core.FailureOf(slot.Shard)))];
 }

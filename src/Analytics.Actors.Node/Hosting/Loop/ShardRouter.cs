@@ -4,6 +4,7 @@ using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Replays;
 using Analytics.Actors.Engine.Shards;
+using Analytics.Actors.Engine.Views;
 
 namespace Analytics.Actors.Node.Hosting.Loop;
 
@@ -76,16 +77,15 @@ internal sealed class ShardRouter
     /// <summary>
     /// Runs a query on the thread of every executor, and returns one result per executor. Each executor sees only its own shards.
     /// </summary>
-    public Task<T[]> AskAll<T>(Func<NodeCore, T> query) =>
-        Task.WhenAll(mailboxes.Select(mailbox => LoopQuery<NodeCore>.Post(mailbox, query)));
+    public Task<T[]> AskAll<T>(Func<ReadOnlyNode, T> query) => Task.WhenAll(mailboxes.Select(mailbox => Ask(mailbox, query)));
 
     /// <summary>Runs a query on the thread of the shard's executor. The query receives null if this node does not run the shard.</summary>
-    public Task<T> AskShard<T>(ShardId shard, Func<Shard?, T> query) => AskExecutorOf(shard, core => query(core.Find(shard)));
+    public Task<T> AskShard<T>(ShardId shard, Func<ReadOnlyShard?, T> query) => AskExecutorOf(shard, core => query(core.Find(shard)));
 
     /// <summary>
     /// Like <see cref="AskShard"/>, but the query also receives null for a shard that is being released and accepts no more commands.
     /// </summary>
-    public Task<T> AskActiveShard<T>(ShardId shard, Func<Shard?, T> query) =>
+    public Task<T> AskActiveShard<T>(ShardId shard, Func<ReadOnlyShard?, T> query) =>
         AskExecutorOf(shard, core => query(core.Phases.Contains((shard, ShardPhase.Running)) ? core.Find(shard) : null));
 
     /// <summary>
@@ -183,6 +183,8 @@ internal sealed class ShardRouter
         _ => null,
     };
 
-    private Task<T> AskExecutorOf<T>(ShardId shard, Func<NodeCore, T> query) =>
-        LoopQuery<NodeCore>.Post(mailboxes[placement.ExecutorOf(shard)], query);
+    private Task<T> AskExecutorOf<T>(ShardId shard, Func<ReadOnlyNode, T> query) => Ask(mailboxes[placement.ExecutorOf(shard)], query);
+
+    private static Task<T> Ask<T>(Mailbox<object> mailbox, Func<ReadOnlyNode, T> query) =>
+        LoopQuery<NodeCore>.Post(mailbox, core => query(new ReadOnlyNode(core)));
 }

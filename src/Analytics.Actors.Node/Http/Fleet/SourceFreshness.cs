@@ -1,6 +1,7 @@
 using System.Text.Json.Serialization;
 using Analytics.Actors.Engine.Progress;
 using Analytics.Actors.Engine.Shards;
+using Analytics.Actors.Engine.Views;
 using Analytics.Actors.Node.Hosting.Consuming;
 using Analytics.Actors.Node.Http.Monitoring;
 
@@ -13,7 +14,7 @@ internal sealed record SourceFreshness(
     string Topic, long Lag, long DelayMs, [property: JsonPropertyName("newest")] long NewestMs, [property: JsonPropertyName("replaying")] bool IsReplaying)
 {
     /// <summary>Runs on the thread of the shard's executor.</summary>
-    public static List<SourceFreshness> Describe(Shard shard, IEnumerable<(string Topic, long Records)> lags, WaitingRecords waiting, List<TopicWait> waits)
+    public static List<SourceFreshness> Describe(ReadOnlyShard shard, IEnumerable<(string Topic, long Records)> lags, WaitingRecords waiting, List<TopicWait> waits)
     {
         var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         return [.. shard.ObservedSources(nowMs).Select(source => new SourceFreshness(

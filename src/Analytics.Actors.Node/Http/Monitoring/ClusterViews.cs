@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Engine.Nodes;
+using Analytics.Actors.Engine.Views;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Consuming;
 using Analytics.Actors.Node.Hosting.Loop;
@@ -73,7 +74,7 @@ internal static class ClusterViews
 
     /// <summary>Describes the shards of one executor. Runs on that executor's thread.</summary>
     /// <param name="lags">The number of unread records of each shard.</param>
-    public static List<ShardView> Shards(NodeCore core, ILookup<ShardId, (string Topic, long Records)> lags, WaitingRecords waiting)
+    public static List<ShardView> Shards(ReadOnlyNode core, ILookup<ShardId, (string Topic, long Records)> lags, WaitingRecords waiting)
     {
         return [.. core.Phases.Select(slot =>
         {
@@ -82,9 +83,9 @@ internal static class ClusterViews
             var waits = TopicWait.Capture(core, id);
             return new ShardView(
                 id.Value, NodeHealth.Name(phase), shard?.Epoch.Value, shard?.CheckpointNumber,
-                Stations: shard?.StationCount, StationsInMemory: shard?.Stations.Count,
+                Stations: shard?.StationCount, StationsInMemory: shard?.ResidentCount,
                 Lag: lags.Contains(id) ? lags[id].Sum(lag => lag.Records) : null, WaitingRecords: shard?.ArrivalCount,
-                Batches: shard?.Batches.Batches.Count, Outbox: shard?.Outputs.Outbox.Count, OutboxBytes: shard?.Outputs.Outbox.Bytes,
+                Batches: shard?.Batches.UnfinishedCount, Outbox: shard?.OutboxCount, OutboxBytes: shard?.OutboxBytes,
                 RunningCalls: shard?.Calls.RunningCount, Full: shard is null ? null : shard.IsFull || core.HasWaitingRuns(id),
                 MissingRecords: shard?.MissingRecords, RepeatedParts: shard?.DuplicateEvents, LateOutcomes: shard?.Batches.LateOutcomes,
                 SilentSources: NullIfEmpty(shard?.SilentSources.Select(source => new SilentSourceView(source.Topic, source.SinceMs))),
@@ -100,18 +101,18 @@ internal static class ClusterViews
         new([.. executors.SelectMany(lines => lines).OrderBy(line => (int)line["shard"]!).Take(limit)]);
 
     /// <summary>Describes the deduplication offsets of one executor. Runs on that executor's thread.</summary>
-    public static List<JsonNode> DedupOffsetLines(NodeCore core, int limit) =>
+    public static List<JsonNode> DedupOffsetLines(ReadOnlyNode core, int limit) =>
     [
-        .. core.Running.SelectMany(shard => shard.DedupOffsets.Sources.Where(offset => offset.Log != shard.BatchLog).OrderBy(offset => offset.Source)
+        .. core.Running.SelectMany(shard => shard.Applied.OrderBy(offset => offset.Source)
             .Select(offset => (JsonNode)new JsonObject
         {
             ["shard"] = shard.Id.Value,
             ["topic"] = offset.Source.Topic,
             ["incarnation"] = offset.Source.Incarnation,
             ["partition"] = offset.Source.Partition,
-            ["highest_offset"] = offset.Dedup.Highest.Offset,
-            ["applied_count"] = offset.Dedup.AppliedCount,
-            ["applied_hash"] = offset.Dedup.AppliedHash.ToString("x16", System.Globalization.CultureInfo.InvariantCulture),
+            ["highest_offset"] = offset.HighestOffset,
+            ["applied_count"] = offset.Count,
+            ["applied_hash"] = offset.Hash.ToString("x16", System.Globalization.CultureInfo.InvariantCulture),
         })).Take(limit),
     ];
 }

@@ -3,6 +3,7 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Shards;
+using Analytics.Actors.Engine.Views;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Http.Fleet;
@@ -80,12 +81,12 @@ internal sealed class MetricsSampler(IShardAccess node) : IDisposable
     }
 
     // This runs on the executor for every resident station, so it allocates nothing per window.
-    private static Dictionary<string, long> WindowBytesOf(Shard shard)
+    private static Dictionary<string, long> WindowBytesOf(ReadOnlyShard shard)
     {
         Dictionary<string, long> bytes = new(StringComparer.Ordinal);
-        foreach (var station in shard.Stations.Values)
-            foreach (var window in station.Windows.All.All) Add(window);
-        foreach (var window in shard.Globals.Values) Add(window);
+        foreach (var station in shard.Residents)
+            foreach (var window in station.Windows) Add(window);
+        foreach (var window in shard.Globals) Add(window);
         return bytes;
 
         void Add(TopicWindow window) => CollectionsMarshal.GetValueRefOrAddDefault(bytes, window.Topic.Name, out _) += window.SizeBytes;

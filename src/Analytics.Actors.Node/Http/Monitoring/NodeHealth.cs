@@ -293,7 +293,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
             var phases = router.PhasesAsync();
             var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
             var running = router.SelectAsync(
-                shard => (shard.StationCount, shard.Outputs.DeadLetters.LastTimeMs, shard.Outputs.DeadLetters.Dropped,
+                shard => (shard.StationCount, LastTimeMs: shard.LastDeadLetterMs, Dropped: shard.DroppedDeadLetters,
                     Silences: shard.SilentSources.ToList(), Queues: SlowModules.QueuesOf(shard, nowMs)));
             var waits = WaitViews.CaptureAsync(router);
             var outages = OutageView.ReadAsync(modules, router);

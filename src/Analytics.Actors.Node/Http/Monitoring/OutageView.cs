@@ -26,7 +26,7 @@ internal sealed record OutageView(
     {
         var enabled = node.Pipeline.Callables.Select(module => module.Name);
         if (shards is null || node.Calls?.Outages.IntersectBy(enabled, outage => outage.Module).ToList() is not [_, ..] outages) return [];
-        var counts = await shards.SelectManyAsync(shard => shard.Calls.Pending.CountBy(call => call.Trigger.Module)).ConfigureAwait(false);
+        var counts = await shards.SelectManyAsync(shard => shard.Calls.PendingByModule).ConfigureAwait(false);
         var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         return outages.ConvertAll(outage => new OutageView(
             outage.Module, outage.IsSuspended, nowMs - outage.ForMs, [node.Options.NodeId], SuspensionLog.Shorten(outage.LastError),

@@ -4,6 +4,7 @@ using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Shards;
+using Analytics.Actors.Engine.Views;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Http.Peers;
 using Analytics.Actors.Node.Http.Stations;
@@ -45,16 +46,16 @@ internal static class OutcomeViews
             TookUs)]), JsonResponses.Limit(request, 50, MaxLimit)));
 
     private static List<(RecentOutcome Recent, InputFragment? Window, ReadOnlyMemory<byte> Json)> Capture(
-        PipelineConfiguration pipeline, Shard shard, string? module, string order, int limit) =>
+        PipelineConfiguration pipeline, ReadOnlyShard shard, string? module, string order, int limit) =>
     [
-        .. Sort(shard.Outputs.Recent.Last(module).Where(recent => order != "failed" || recent.Outcome == Outcome.Error), order,
+        .. Sort(shard.LastOutcomes(module).Where(recent => order != "failed" || recent.Outcome == Outcome.Error), order,
             recent => recent.AtMs, recent => recent.Call?.TookUs ?? 0).Take(limit).Select(recent =>
         {
-            if (recent.Outcome != Outcome.Result || !shard.Stations.TryGetValue(recent.Station, out var station))
+            if (recent.Outcome != Outcome.Result || shard.FindResident(recent.Station) is not { } station)
                 return (recent, null, default);
             var window = pipeline.Modules.TryGetValue(recent.Module, out var configured)
-                ? station.Windows.Find(configured.OutputTopic) : null;
-            var last = station.Calls.Queues.TryGetValue(recent.Module, out var queue) ? queue.LastResult : default;
+                ? station.FindWindow(configured.OutputTopic) : null;
+            var last = station.LastResults.FirstOrDefault(result => result.Module == recent.Module).Json;
             return (recent, window is null ? null : StationViews.Capture(window).Fragment, last);
         }),
     ];

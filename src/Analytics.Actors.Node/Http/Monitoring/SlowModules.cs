@@ -1,6 +1,7 @@
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Batches;
 using Analytics.Actors.Engine.Shards;
+using Analytics.Actors.Engine.Views;
 
 namespace Analytics.Actors.Node.Http.Monitoring;
 
@@ -13,24 +14,14 @@ internal static class SlowModules
     private const long BacklogQueuedMaxMs = 2_000, LagMaxMs = 60_000;
 
     /// <summary>Returns the number of queued calls of each module, and their longest excessive wait or 0. Runs on the thread of the shard's executor.</summary>
-    public static List<(string Module, int Calls, long WaitMs)> QueuesOf(Shard shard, long nowMs)
-    {
-        // More workers would not help a call that waits for a slow, failing or hanging call of its own station.
-        var blocked = shard.Calls.OfStations.Where(call => call.Trigger is { Failures: > 0 } or { Times.RunningMs: >= BatchEndRule.StragglerMinMs })
-            .Select(call => (call.Station.Id, call.Trigger.Module)).Concat(shard.Calls.Stuck).ToHashSet();
-        return
-        [
-            .. from call in shard.Calls.Pending
-               let trigger = call.Trigger
-               where trigger is { Failures: 0, Times: null or { RunningMs: 0 } } && !shard.Calls.Modules.Delayed.Contains(trigger.Module)
-                   && !blocked.Contains((call.Owner.Id, trigger.Module))
-               let waitMs = nowMs - call.Owner.InputMsOf(trigger)
-               where waitMs is not null
-               let limitMs = nowMs - trigger.Captured?.TimeMs >= LagMaxMs ? BacklogQueuedMaxMs : QueuedMaxMs
-               group waitMs >= limitMs ? waitMs.Value : 0 by trigger.Module into module
-               select (module.Key, module.Count(), module.Max()),
-        ];
-    }
+    public static List<(string Module, int Calls, long WaitMs)> QueuesOf(ReadOnlyShard shard, long nowMs) =>
+    [
+        .. from call in shard.Calls.Queued()
+           let waitMs = nowMs - call.SinceMs
+           let limitMs = nowMs - call.InputTimeMs >= LagMaxMs ? BacklogQueuedMaxMs : QueuedMaxMs
+           group waitMs >= limitMs ? waitMs : 0 by call.Module into module
+           select (module.Key, module.Count(), module.Max()),
+    ];
 
     public static IEnumerable<string> Warnings(IEnumerable<(string Module, int Calls, long WaitMs)> shards, PipelineConfiguration pipeline) =>
         from module in pipeline.Callables

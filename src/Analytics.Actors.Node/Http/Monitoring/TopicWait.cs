@@ -4,6 +4,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Engine.Progress;
 using Analytics.Actors.Engine.Shards;
+using Analytics.Actors.Engine.Views;
 
 namespace Analytics.Actors.Node.Http.Monitoring;
 
@@ -17,7 +18,7 @@ internal sealed record TopicWait(
     public const long MomentaryMs = 1_000;
 
     /// <summary>Returns the waits of a shard that are worth reporting. Runs on the thread of the shard's executor.</summary>
-    public static List<TopicWait> Capture(NodeCore core, ShardId shard)
+    public static List<TopicWait> Capture(ReadOnlyNode core, ShardId shard)
     {
         var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         var waits = core.WaitsOf(shard).Select(wait => Of(wait, shard, nowMs)).OfType<TopicWait>().ToList();
@@ -63,12 +64,11 @@ internal sealed record TopicWait(
     private static List<string> Sorted(IEnumerable<string> names) => [.. names.Distinct().Order(StringComparer.Ordinal)];
 
     // All topics share the capacity of a shard, but they wait only for the results of their own modules.
-    private string? BusiestModule(Shard shard)
+    private string? BusiestModule(ReadOnlyShard shard)
     {
         if (Reason is not (WaitReason.Capacity or WaitReason.Stations)) return null;
         // A call that waits for a dependency is not the cause.
-        return shard.Calls.OfStations.Where(call => !call.Trigger.IsAwaiting).CountBy(call => call.Trigger.Module)
-            .OrderByDescending(module => module.Value).Select(module => module.Key)
+        return shard.Calls.IndependentByModule.OrderByDescending(module => module.Value).Select(module => module.Key)
             .FirstOrDefault(module => Reason == WaitReason.Capacity || IsReadBy(module, shard.Settings.Pipeline));
     }
 

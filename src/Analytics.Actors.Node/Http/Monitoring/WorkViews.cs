@@ -6,6 +6,7 @@ using Analytics.Actors.Engine.Batches;
 using Analytics.Actors.Engine.Forecasts;
 using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Engine.Shards;
+using Analytics.Actors.Engine.Views;
 using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Hosting;
@@ -31,45 +32,44 @@ internal static class WorkViews
         .OrderBy(line => line.Rank).ThenBy(line => line.SortId, StringComparer.Ordinal).ThenBy(line => line.View.Shard).Take(limit).Select(line => line.View));
 
     /// <summary>Returns the first lines of one executor for <see cref="Batches"/>. Runs on that executor's thread.</summary>
-    public static List<BatchLine> BatchLines(NodeCore core, int limit) => [.. HandlerCalls(core).Concat(BatchesOf(core)).Take(limit)];
+    public static List<BatchLine> BatchLines(ReadOnlyNode core, int limit) => [.. HandlerCalls(core).Concat(BatchesOf(core)).Take(limit)];
 
-    private static IEnumerable<BatchLine> HandlerCalls(NodeCore core) =>
+    private static IEnumerable<BatchLine> HandlerCalls(ReadOnlyNode core) =>
         from shard in core.Running
-        from queue in shard.Handlers.Queues
-        from call in queue.Calls
-        orderby call.State.CreatedMs
-        select new BatchLine((0, call.State.CreatedMs), "", new BatchView(
-            call.BatchId, queue.Name, shard.Id.Value, Open: true, Expected: call.State.ExpectedCount, Reported: call.State.ReportedCount,
-            Opened: call.State.CreatedMs, Deadline: null, Ended: null, RetainedUntil: null, call.State.Revision, WaitsFor: [], queue.StateOf(call)));
+        from call in shard.Batches.HandlerCalls
+        orderby call.CreatedMs
+        select new BatchLine((0, call.CreatedMs), "", new BatchView(
+            call.BatchId, call.Handler, shard.Id.Value, Open: true, Expected: call.ExpectedCount, Reported: call.ReportedCount,
+            Opened: call.CreatedMs, Deadline: null, Ended: null, RetainedUntil: null, call.Revision, WaitsFor: [], call.State));
 
-    private static IEnumerable<BatchLine> BatchesOf(NodeCore core) =>
-        core.Running.SelectMany(shard => shard.Batches.Batches.Values
+    private static IEnumerable<BatchLine> BatchesOf(ReadOnlyNode core) =>
+        core.Running.SelectMany(shard => shard.Batches.Unfinished
             .Select(batch => (Shard: shard, Batch: batch, Rank: (1, batch.IsOpen ? batch.OpenedMs : long.MaxValue)))
-            .Concat(shard.Batches.Finished.Values.Select(batch => (Shard: shard, Batch: batch, Rank: (2, -batch.EndedMs)))))
-            .OrderBy(found => found.Rank).ThenBy(found => found.Batch.Key.BatchId, StringComparer.Ordinal)
-            .Select(found => new BatchLine(found.Rank, found.Batch.Key.BatchId, ViewOf(found.Shard, found.Batch)));
+            .Concat(shard.Batches.Finished.Select(batch => (Shard: shard, Batch: batch, Rank: (2, -batch.EndedMs)))))
+            .OrderBy(found => found.Rank).ThenBy(found => found.Batch.BatchId, StringComparer.Ordinal)
+            .Select(found => new BatchLine(found.Rank, found.Batch.BatchId, ViewOf(found.Shard, found.Batch)));
 
-    private static BatchView ViewOf(Shard shard, Batch batch) => new(
-        batch.Key.BatchId, batch.Key.Module, shard.Id.Value, batch.IsOpen, Expected: batch.ExpectedCount, Reported: batch.ReportedCount,
+    private static BatchView ViewOf(ReadOnlyShard shard, ReadOnlyBatch batch) => new(
+        batch.BatchId, batch.Module, shard.Id.Value, batch.IsOpen, Expected: batch.ExpectedCount, Reported: batch.ReportedCount,
         Opened: batch.IsOpen || batch.IsFinished ? batch.OpenedMs : null,
-        Deadline: batch.IsOpen && shard.Settings.Pipeline.Modules.GetValueOrDefault(batch.Key.Module) is { Batch.HasDeadline: true } ? batch.DeadlineMs : null,
+        Deadline: batch.IsOpen && shard.Settings.Pipeline.Modules.GetValueOrDefault(batch.Module) is { Batch.HasDeadline: true } ? batch.DeadlineMs : null,
         Ended: batch.IsFinished ? batch.EndedMs : null,
         RetainedUntil: batch is { IsFinished: true, HasAllOutcomes: true } ? batch.RetainedUntilMs : null,
-        batch.Revision, WaitsFor: [.. batch.Expected.Where(expected => expected.IsAwaited).Take(10).Select(expected => expected.Station)],
+        batch.Revision, WaitsFor: [.. batch.Awaited.Take(10)],
         Reason: batch.IsFinished ? null : ReasonOf(batch));
 
-    private static string ReasonOf(Batch batch)
+    private static string ReasonOf(ReadOnlyBatch batch)
     {
         if (!batch.IsOpen) return "its record";
         if (batch.HasAllOutcomes) return "the window to close";
-        if (batch.Wait?.Reason is not var (shard, status)) return "calls";
-        return status.Delay switch
+        if (batch.Delay is not var (shard, delay, module, ownMs)) return "calls";
+        return delay switch
         {
-            OutcomeDelay.Queued => $"queued calls of {status.DelayedModule}",
+            OutcomeDelay.Queued => $"queued calls of {module}",
             OutcomeDelay.Input => "further records",
-            OutcomeDelay.Outage => $"an outage of {status.DelayedModule}",
-            OutcomeDelay.Running => $"a call of {status.DelayedModule} ({status.OwnMs / 1000} s)",
-            OutcomeDelay.Stuck => $"a hanging call of {status.DelayedModule}",
+            OutcomeDelay.Outage => $"an outage of {module}",
+            OutcomeDelay.Running => $"a call of {module} ({ownMs / 1000} s)",
+            OutcomeDelay.Stuck => $"a hanging call of {module}",
             OutcomeDelay.Sending => $"outcomes sent by shard {shard}",
             OutcomeDelay.Unread => $"shard {shard}, which lags",
             OutcomeDelay.Stalled or OutcomeDelay.Skipped => $"shard {shard}, which is stalled",
@@ -80,10 +80,8 @@ internal static class WorkViews
     /// <summary>
     /// Counts a shard's open batches by module, and its pending calls by handler. Runs on the thread of the shard's executor.
     /// </summary>
-    public static IEnumerable<KeyValuePair<string, int>> OpenBatches(Shard shard) =>
-        shard.Batches.Batches.Keys.Select(key => key.Module)
-            .Concat(shard.Handlers.Queues.SelectMany(queue => queue.Calls.Select(_ => queue.Name)))
-            .CountBy(name => name);
+    public static IEnumerable<KeyValuePair<string, int>> OpenBatches(ReadOnlyShard shard) =>
+        shard.Batches.Unfinished.Select(batch => batch.Module).Concat(shard.Batches.HandlerCalls.Select(call => call.Handler)).CountBy(name => name);
 
     /// <summary>Returns the fields <c>calls</c> and <c>call_seconds</c> for only these versions of a module or batch handler.</summary>
     public static JsonObject CallsOfVersions(IModuleAccess node, string module, IReadOnlyList<string> versions)

@@ -4,6 +4,7 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Engine.Shards;
+using Analytics.Actors.Engine.Views;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Membership.Questions;
 
@@ -126,14 +127,14 @@ internal sealed class QuestionQueue
     private async Task<Found?> CaptureAsync(Question question) =>
         node.Shards is { } shards ? await shards.AskShard(new ShardId(question.Shard), shard => Find(shard, question)).ConfigureAwait(false) : null;
 
-    private Found? Find(Shard? shard, Question question)
+    private Found? Find(ReadOnlyShard? shard, Question question)
     {
         if (shard is null) return null;
         var id = question.Station;
         // Only an input has global windows, whose capture can need a copy.
         var globals = node.Pipeline.Modules.GetValueOrDefault(question.Module)?.Topics ?? [];
         // The store can still have the rows of a resident station that has become empty.
-        return shard.Stations.ContainsKey(id)
+        return shard.FindResident(id) is not null
             ? new Found(shard.Id, shard.Epoch, Resident: StationViews.CaptureState(shard, id, globals))
             : new Found(shard.Id, shard.Epoch, StoredContext: StationViews.ShardContext(shard, id, globals));
     }

@@ -118,7 +118,7 @@ internal static class StationApi
         {
             // Scan all ids once for the stations that have appeared since the last scan.
             var alike = (await NodeApi.AskShardsAsync(
-                    node, shard => shard.Stations.Values.Where(station => !station.IsDeviceOnly).Select(station => station.Id)))
+                    node, shard => shard.Residents.Where(station => !station.IsDeviceOnly).Select(station => station.Id)))
                 .ToLookup(NearestName.Skeleton, StringComparer.Ordinal);
             var reported = recent.Where(station => station.Lookalike?.Length > 0).Select(station => station.Id).ToHashSet(StringComparer.Ordinal);
             foreach (var station in recent.Where(station => station.Lookalike is null).Reverse())
@@ -133,7 +133,7 @@ internal static class StationApi
 
     /// <summary>Finds another station with a similar id. It searches only the stations in this node's memory, which is cheap.</summary>
     public static async Task<string?> SimilarAsync(IShardAccess node, string id) =>
-        NearestName.Find(id, (await NodeApi.AskShardsAsync(node, shard => shard.Stations.Keys)).Where(other => other != id), most: 1);
+        NearestName.Find(id, (await NodeApi.AskShardsAsync(node, shard => shard.Residents.Select(station => station.Id))).Where(other => other != id), most: 1);
 
     /// <summary>Returns the newest open dead letters of a station.</summary>
     public static async Task<IReadOnlyList<StoredDeadLetter>> DeadLettersAsync(IAdminAccess node, string id, CancellationToken cancellation) =>
@@ -192,8 +192,7 @@ internal static class StationApi
     // Reads the passivated stations in id order until the callback returns false.
     private static async Task ScanAsync(IShardAccess node, ShardId shard, Filter filter, IEnumerable<string> inMemory, Func<StationLine, bool> take)
     {
-        var areAllInMemory = await NodeApi.AskShardAsync(
-            node, shard, found => found is null || found.StationCount <= found.Stations.Values.Count(station => station.Entry.IsCounted));
+        var areAllInMemory = await NodeApi.AskShardAsync(node, shard, found => found is null || found.HasAllStationsInMemory);
         if (areAllInMemory) return;
         var known = inMemory.ToHashSet(StringComparer.Ordinal);
         await ReadStoredAsync(node, shard, filter, line => !(line.Topics > 0 && filter.Takes(line.Id) && !known.Contains(line.Id)) || take(line));

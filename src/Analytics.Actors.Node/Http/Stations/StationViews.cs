@@ -14,6 +14,7 @@ using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Engine.Stations;
 using Analytics.Actors.Engine.Stations.Timers;
+using Analytics.Actors.Engine.Views;
 using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Http.Fleet;
@@ -150,12 +151,12 @@ internal static class StationViews
     /// Returns the first matching stations in memory, sorted by id. A shard may have 100,000 stations, and it processes no records during
     /// this call.
     /// </summary>
-    public static List<StationLine> Lines(Shard? shard, Func<string, bool> isWanted, int most) => shard is not null
-        ? shard.Stations.Values.Where(station => isWanted(station.Id) && !station.IsEmpty && !station.IsDeviceOnly)
+    public static List<StationLine> Lines(ReadOnlyShard? shard, Func<string, bool> isWanted, int most) => shard is not null
+        ? shard.Residents.Where(station => isWanted(station.Id) && !station.IsEmpty && !station.IsDeviceOnly)
             .OrderBy(station => station.Id, StringComparer.Ordinal).Take(most)
             .Select(station => new StationLine(
-                station.Id, shard.Id.Value, station.Windows.All.Values.Count(window => !window.IsEmpty), station.Windows.NewestTimeMs,
-                station.Calls.Count, station.IsPaused, true)).ToList()
+                station.Id, shard.Id.Value, station.Windows.Count(window => !window.IsEmpty), station.NewestTimeMs,
+                station.CallCount, station.IsPaused, true)).ToList()
         : [];
 
     /// <summary>Builds the list rows of passivated stations from their stored windows.</summary>
@@ -184,36 +185,36 @@ internal static class StationViews
     }
 
     /// <summary>Captures a station that is in memory. Runs on the thread of the shard's executor.</summary>
-    public static CapturedStation? Capture(Shard? shard, string id) =>
-        CaptureState(shard, id, globals: null) is { } station ? station with { Recent = shard!.Outputs.Recent.Of(id, OutcomesShown) } : null;
+    public static CapturedStation? Capture(ReadOnlyShard? shard, string id) =>
+        CaptureState(shard, id, globals: null) is { } station ? station with { Recent = shard!.RecentOutcomesOf(id, OutcomesShown) } : null;
 
-    /// <summary>Like <see cref="Capture(Shard, string)"/>, but without the recent outcomes, whose search takes most of the time.</summary>
+    /// <summary>Like <see cref="Capture(ReadOnlyShard, string)"/>, but without the recent outcomes, whose search takes most of the time.</summary>
     /// <param name="globals">The topics whose global windows are wanted, or null for all.</param>
-    public static CapturedStation? CaptureState(Shard? shard, string id, IReadOnlyList<string>? globals)
+    public static CapturedStation? CaptureState(ReadOnlyShard? shard, string id, IReadOnlyList<string>? globals)
     {
-        if (shard is null || !shard.Stations.TryGetValue(id, out var station) || station.IsEmpty) return null;
+        if (shard?.FindResident(id) is not { IsEmpty: false } station) return null;
         return new CapturedStation(
-            id, shard.Id, shard.Epoch, true, station.IsPaused, OpenCall.Of(station.Calls.Queues), [],
-            [.. station.Windows.All.Values.Select(window => CaptureNow(window, station.Windows.Clock))], Globals(shard, globals))
+            id, shard.Id, shard.Epoch, true, station.IsPaused, station.Calls, [],
+            [.. station.Windows.Select(window => CaptureNow(window, station.TimeZone))], Globals(shard, globals))
         {
             IsDeviceOnly = station.IsDeviceOnly,
-            DeviceEntries = station.Device?.EntriesOf(id) ?? [],
-            Clock = station.Windows.Clock,
-            Scores = ScoresOf(station.Forecasts),
-            States = [.. station.States?.All ?? []],
-            Timers = [.. station.ModuleTimers?.All ?? []],
-            UnsentItems = [.. from unsent in station.Items?.Unsent ?? [] select (unsent.Module, unsent.Events.Topic, unsent.Count)],
-            Results = [.. station.Calls.Queues.Values.Where(queue => !queue.LastResult.IsEmpty).Select(queue => (queue.Name, queue.LastResult))],
-            LastCalls = [.. station.Calls.Queues.Values.Where(queue => queue.LastCall is not null).Select(queue => (queue.Name, queue.LastCall!.Value))],
+            DeviceEntries = station.DeviceEntries,
+            Clock = station.TimeZone,
+            Scores = station.Scores,
+            States = station.States,
+            Timers = station.Timers,
+            UnsentItems = station.UnsentItems,
+            Results = station.LastResults,
+            LastCalls = station.LastCalls,
         };
     }
 
     /// <summary>Captures what only the shard knows about a passivated station. Runs on the thread of the shard's executor.</summary>
     /// <param name="globals">The topics whose global windows are wanted, or null for all.</param>
-    public static CapturedStation? ShardContext(Shard? shard, string id, IReadOnlyList<string>? globals = null) => shard is not null
-        ? new CapturedStation(id, shard.Id, shard.Epoch, false, false, [], shard.Outputs.Recent.Of(id, OutcomesShown), [], Globals(shard, globals))
+    public static CapturedStation? ShardContext(ReadOnlyShard? shard, string id, IReadOnlyList<string>? globals = null) => shard is not null
+        ? new CapturedStation(id, shard.Id, shard.Epoch, false, false, [], shard.RecentOutcomesOf(id, OutcomesShown), [], Globals(shard, globals))
         {
-            ClockLimitOf = CaptureLimits(shard.Outputs.Clocks),
+            ClockLimitOf = shard.CaptureClockLimits(),
         }
         : null;
 
@@ -287,14 +288,6 @@ internal static class StationViews
 
         bool IsStale(CapturedWindow window) => window.OutputOf is { } dependency && module.DependsOn.Contains(dependency)
             && station.LastOutcomes().GetValueOrDefault(dependency).Outcome is Core.Protocol.Outcome.Nothing or Core.Protocol.Outcome.Error;
-    }
-
-    // The groups are immutable, so the function can run on any thread. During a reconfiguration, the slowest clock applies.
-    private static Func<PipelineConfiguration, TopicConfiguration, long> CaptureLimits(GroupClocks clocks)
-    {
-        // A clock that has not found its position yet has the node's time.
-        var limits = Array.ConvertAll(clocks.All, clock => clock.LimitMs == 0 ? long.MaxValue : clock.LimitMs);
-        return (pipeline, window) => clocks.Groups?.BelongTo(pipeline) == true ? limits[clocks.Of(window).Index] : limits.Min();
     }
 
     private static JsonObject Station(INodeInfo node, CapturedStation station, long? lag)
@@ -441,8 +434,8 @@ internal static class StationViews
 
     private static double? Age(long? thenMs, long nowMs) => thenMs is { } then ? Math.Max(0, nowMs - then) / 1000.0 : null;
 
-    private static List<CapturedWindow> Globals(Shard shard, IReadOnlyList<string>? topics) =>
-        [.. shard.Globals.Values.Where(window => topics?.Contains(window.Topic.Name) != false).Select(window => CaptureNow(window, stationZone: null))];
+    private static List<CapturedWindow> Globals(ReadOnlyShard shard, IReadOnlyList<string>? topics) =>
+        [.. shard.Globals.Where(window => topics?.Contains(window.Topic.Name) != false).Select(window => CaptureNow(window, stationZone: null))];
 
     // Only a call or a sweep expires a window, and lets the next tariff take effect.
     private static CapturedWindow CaptureNow(TopicWindow window, LocalClock? stationZone) =>

@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Tests.Engine;
 using static Analytics.Actors.Tests.Engine.CoreNode;
@@ -14,14 +15,14 @@ public class PendingCallStatsTests
     {
         var node = new CoreNode(OneModule(), new CoreNodeOptions { Shards = 3 }).Hold("m");
         var hour = new RecentActivity();
-        PendingCallStats.Of([.. node.Core.Running.Select(PendingCallStats.Sample)], hour, node.NowMs).ShouldBe(new PendingCallStats(0, null, 0));
+        PendingCallStats.Of([.. new ReadOnlyNode(node.Core).Running.Select(PendingCallStats.Sample)], hour, node.NowMs).ShouldBe(new PendingCallStats(0, null, 0));
         for (var number = 0; number < 2; number++) node.Produce(Meters, Values(number, "S1", "S2", "S3"));
         node.Advance(90_000);
-        PendingCallStats.Of([.. node.Core.Running.Select(PendingCallStats.Sample)], hour, node.NowMs).ShouldBe(new PendingCallStats(6, 90, null), "nothing was answered");
+        PendingCallStats.Of([.. new ReadOnlyNode(node.Core).Running.Select(PendingCallStats.Sample)], hour, node.NowMs).ShouldBe(new PendingCallStats(6, 90, null), "nothing was answered");
         node.Complete("m", "S1", Result("{}"));
         for (var second = 0; second < 60; second++) AddOutcome(hour, node.NowMs + second * 1_000);
         node.Advance(59_000);
-        var pending = PendingCallStats.Of([.. node.Core.Running.Select(PendingCallStats.Sample)], hour, node.NowMs);
+        var pending = PendingCallStats.Of([.. new ReadOnlyNode(node.Core).Running.Select(PendingCallStats.Sample)], hour, node.NowMs);
         pending.Count.ShouldBe(5);
         pending.OldestSeconds.ShouldBe(149);
         pending.DoneInSeconds!.Value.ShouldBe(5, 0.5);

@@ -23,12 +23,12 @@ public class BatchViewTests
         node.Complete("m", "S1", Result("{}"));
         node.Produce(Meters, Values(2, "S4"));
         node.Advance(1_000);
-        WorkViews.Batches([WorkViews.BatchLines(node.Core, 10)], 10).Select(batch => batch!.ToJsonString()).ShouldBe(
+        WorkViews.Batches([WorkViews.BatchLines(new(node.Core), 10)], 10).Select(batch => batch!.ToJsonString()).ShouldBe(
         [
             $$"""{"batch_id":"METERS:0:1","module":"m","shard":0,"open":true,"expected":1,"answered":0,"opened":{{StartMs + 5_000}},"deadline":{{StartMs + 10_000}},"ended":null,"retained_until":null,"revision":0,"waits_for":["S4"],"reason":"calls"}""",
             $$"""{"batch_id":"METERS:0:0","module":"m","shard":0,"open":false,"expected":3,"answered":2,"opened":{{StartMs}},"deadline":null,"ended":{{StartMs + 5_000}},"retained_until":null,"revision":2,"waits_for":["S3"]}""",
         ]);
-        node.Core.Running.SelectMany(WorkViews.OpenBatches).ShouldBe([KeyValuePair.Create("m", 1)]);
+        new ReadOnlyNode(node.Core).Running.SelectMany(WorkViews.OpenBatches).ShouldBe([KeyValuePair.Create("m", 1)]);
     }
 
     [Fact]
@@ -40,7 +40,7 @@ public class BatchViewTests
         string? Reason()
         {
             node.Advance(10_000);
-            return WorkViews.BatchLines(node.Core, 10).Single(line => line.View.Deadline is null).View.Reason;
+            return WorkViews.BatchLines(new(node.Core), 10).Single(line => line.View.Deadline is null).View.Reason;
         }
 
         Reason().ShouldBe("queued calls of m");
@@ -83,7 +83,7 @@ public class BatchViewTests
         node.Produce(Meters, Values(1, "S1", "S2"));
         node.Produce(Meters, Values(2, "S1", "S2"));
         node.Advance(waitMs);
-        SlowModules.Warnings(SlowModules.QueuesOf(node.Shard, node.NowMs), node.Settings.Pipeline)
+        SlowModules.Warnings(SlowModules.QueuesOf(new(node.Shard), node.NowMs), node.Settings.Pipeline)
             .Count(text => text.Contains("raise pools.default", StringComparison.Ordinal)).ShouldBe(warnings);
     }
 }

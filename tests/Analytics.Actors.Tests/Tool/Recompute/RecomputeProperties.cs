@@ -66,7 +66,7 @@ public sealed class RecomputeProperties
             await cluster.Node!.WaitAppliedAsync(topic, applied[topic] = applied.GetValueOrDefault(topic) + events);
             // An input must not depend on how fast the calls of the previous record are.
             await cluster.Node.WaitUntilAsync("all calls have ended", async () => await cluster.Node.Host.Running!.Shards.SumAsync(
-                shard => Stations.Count(id => shard.Stations.GetValueOrDefault(id) is { Calls.Count: > 0 })) == 0);
+                shard => Stations.Count(id => shard.FindResident(id) is { CallCount: > 0 })) == 0);
         }
 
         var sinceMs = times[random.Next(10, 25)];

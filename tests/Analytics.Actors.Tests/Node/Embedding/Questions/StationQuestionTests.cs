@@ -69,7 +69,7 @@ public sealed class StationQuestionTests
             (await test.Client.GetInputAsync<Power>(id, "total", test.Timeout)).ShouldBeNull();
         }
 
-        (await test.Node.Running!.Shards.SelectManyAsync(shard => shard.Stations.Keys)).ShouldBe(["S1"]);
+        (await test.Node.Running!.Shards.SelectManyAsync(shard => shard.Residents.Select(station => station.Id))).ShouldBe(["S1"]);
     }
 
     [Fact]
@@ -258,7 +258,7 @@ public sealed class StationQuestionTests
     }
 
     private static Task<bool> IsResidentAsync(ClientFixture test, string station) =>
-        test.Node.Running!.Shards.AskShard(new ShardId(0), shard => shard!.Stations.ContainsKey(station));
+        test.Node.Running!.Shards.AskShard(new ShardId(0), shard => shard!.FindResident(station) is not null);
 
     // The shard keeps only one station in memory.
     private static Task PassivateAsync(ClientFixture test, string station) => Waiting.UntilAsync(async () =>
