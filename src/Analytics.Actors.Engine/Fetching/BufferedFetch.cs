@@ -44,7 +44,7 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
     }
 
     /// <summary>Offers a fetched run to the readers, and takes ownership of it.</summary>
-    public void Receive(RoutedRun run, long nowMs, List<NodeEffect> effects)
+    public void Receive(RoutedRun run, long nowMs, List<HubEffect> effects)
     {
         // A run further ahead was usually fetched before the last seek. It must not move the fetch, or the readers would lag again.
         var isNext = run.From <= Next && Next < run.To;
@@ -72,7 +72,7 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
     }
 
     /// <summary>Offers the buffered runs to the readers again.</summary>
-    public void Drain(List<NodeEffect> effects)
+    public void Drain(List<HubEffect> effects)
     {
         if (buffer.Count == 0) return;
         if (IsAnyReadyForBuffer())
@@ -100,7 +100,7 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
     }
 
     /// <summary>Emits the effect that starts, moves, pauses or resumes the fetch, if one is needed.</summary>
-    public void Order(bool isAwaited, long nowMs, List<NodeEffect> effects)
+    public void Order(bool isAwaited, long nowMs, List<HubEffect> effects)
     {
         if (!IsStarted) return;
         var isWanted = isAwaited && !IsFull;
@@ -122,7 +122,7 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
         }
     }
 
-    public void Stop(List<NodeEffect> effects)
+    public void Stop(List<HubEffect> effects)
     {
         Clear();
         if (isOrdered) effects.Add(new StopSource(opening.Partition, stream));
@@ -133,7 +133,7 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
         idleSinceMs = null;
     }
 
-    private void Offer(RoutedRun run, List<NodeEffect> effects)
+    private void Offer(RoutedRun run, List<HubEffect> effects)
     {
         var firstDelivery = effects.Count;
         foreach (var reader in readers)
@@ -145,7 +145,7 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
     }
 
     // The readers ahead wait while the fetch has gone back for another one. An occasional run, which they ignore, shows that the partition has not stalled.
-    private void ShowProgress(RoutedRun run, long nowMs, List<NodeEffect> effects)
+    private void ShowProgress(RoutedRun run, long nowMs, List<HubEffect> effects)
     {
         if (nowMs - (shownMs ??= nowMs) < ShowProgressMs) return;
         shownMs = nowMs;
@@ -155,7 +155,7 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
     }
 
     // The shards of one executor share one delivery of a run.
-    private DeliverRun DeliveryTo(int executor, RoutedRun run, List<NodeEffect> effects, int firstDelivery)
+    private DeliverRun DeliveryTo(int executor, RoutedRun run, List<HubEffect> effects, int firstDelivery)
     {
         for (var index = firstDelivery; index < effects.Count; index++)
         {

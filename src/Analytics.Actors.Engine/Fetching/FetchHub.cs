@@ -22,44 +22,48 @@ internal sealed class FetchHub(FetchLimits limits)
     /// <summary>When the hub needs <see cref="HubTimePassed"/>, in ms; null if it only waits for messages.</summary>
     public long? NextDueMs { get; private set; }
 
-    public void Handle(HubMessage message, long nowMs, List<NodeEffect> effects)
+    public void Handle(HubMessage message, long nowMs, List<HubEffect> effects)
     {
-        switch (message)
-        {
-            case RunFetched fetched: Receive(fetched, nowMs, effects); break;
-            case ReadersReported reported:
-                foreach (var report in reported.Reports) Apply(reported.Executor, report, nowMs);
-                break;
-            case PartitionOpened opened: Open(opened.Opening, effects); break;
-            case PartitionClosed closed: Close(closed.Partition, effects); break;
-            case HubTimePassed: break;
-            default: throw new ArgumentOutOfRangeException(nameof(message), message, "Unknown hub message type.");
-        }
-
+        Dispatch(message, nowMs, effects);
         Settle(nowMs, effects);
     }
 
-    private void Open(SourceOpening opening, List<NodeEffect> effects)
+    private Handled Dispatch(HubMessage message, long nowMs, List<HubEffect> effects)
+    {
+        switch (message)
+        {
+            case RunFetched fetched: Receive(fetched, nowMs, effects); return Handled.Yes;
+            case ReadersReported reported:
+                foreach (var report in reported.Reports) Apply(reported.Executor, report, nowMs);
+                return Handled.Yes;
+            case PartitionOpened opened: Open(opened.Opening, effects); return Handled.Yes;
+            case PartitionClosed closed: Close(closed.Partition, effects); return Handled.Yes;
+            case HubTimePassed: return Handled.Yes;
+            case null: throw new ArgumentNullException(nameof(message));
+        }
+    }
+
+    private void Open(SourceOpening opening, List<HubEffect> effects)
     {
         if (fetches.GetValueOrDefault(opening.Partition)?.Opening.Incarnation > opening.Incarnation) return;
         Close(opening.Partition, effects);
         fetches.Add(opening.Partition, new SharedFetch(opening, limits));
     }
 
-    private void Close(TopicPartition partition, List<NodeEffect> effects)
+    private void Close(TopicPartition partition, List<HubEffect> effects)
     {
         if (!fetches.Remove(partition, out var fetch)) return;
         fetch.Stop(effects);
         timed.Remove(fetch);
     }
 
-    private void Receive(RunFetched fetched, long nowMs, List<NodeEffect> effects)
+    private void Receive(RunFetched fetched, long nowMs, List<HubEffect> effects)
     {
         if (Change(fetched.Run.Opening) is { } fetch) fetch.Receive(fetched.Run, fetched.Stream, nowMs, effects);
         else fetched.Run.Release();
     }
 
-    private void Apply(int executor, ReaderReport report, long nowMs)
+    private Handled Apply(int executor, ReaderReport report, long nowMs)
     {
         var shard = report.Shard;
         switch (report)
@@ -67,16 +71,16 @@ internal sealed class FetchHub(FetchLimits limits)
             // A shard with an outdated opening starts again when it receives the new one.
             case ReaderStarted started:
                 Change(started.Opening)?.Add(new FetchReader(executor, shard, PaceOf(executor, shard)) { Position = started.From }, nowMs);
-                break;
-            case ReaderStopped stopped: Change(stopped.Partition)?.Remove(executor, shard); break;
+                return Handled.Yes;
+            case ReaderStopped stopped: Change(stopped.Partition)?.Remove(executor, shard); return Handled.Yes;
             case ReadinessChanged readiness:
-                if (Change(readiness.Partition)?.Find(executor, shard) is not { } reader) break;
+                if (Change(readiness.Partition)?.Find(executor, shard) is not { } reader) return Handled.Yes;
                 reader.IsReady = readiness.IsReady;
                 reader.CanWait = readiness.CanWait;
-                break;
-            case ShardEnded: paces.Remove((executor, shard)); break;
-            case ReaderProgressed: PaceOf(executor, shard).Progressed(nowMs); break;
-            default: throw new ArgumentOutOfRangeException(nameof(report), report, "Unknown reader report type.");
+                return Handled.Yes;
+            case ShardEnded: paces.Remove((executor, shard)); return Handled.Yes;
+            case ReaderProgressed: PaceOf(executor, shard).Progressed(nowMs); return Handled.Yes;
+            case null: throw new ArgumentNullException(nameof(report));
         }
     }
 
@@ -96,7 +100,7 @@ internal sealed class FetchHub(FetchLimits limits)
         return pace;
     }
 
-    private void Settle(long nowMs, List<NodeEffect> effects)
+    private void Settle(long nowMs, List<HubEffect> effects)
     {
         if (NextDueMs <= nowMs) changed.UnionWith(timed);
         foreach (var fetch in changed)

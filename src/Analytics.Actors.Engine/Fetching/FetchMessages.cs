@@ -12,7 +12,7 @@ internal enum FetchStream
 }
 
 /// <summary>A change in the reading of a shard. Executors only report these changes, and the <see cref="FetchHub"/> decides what follows.</summary>
-internal abstract record ReaderReport(ShardId Shard);
+internal closed record ReaderReport(ShardId Shard);
 
 /// <summary>The shard needs the records of a partition from this offset on.</summary>
 internal sealed record ReaderStarted(ShardId Shard, SourceOpening Opening, long From) : ReaderReport(Shard);
@@ -34,7 +34,7 @@ internal sealed record ShardEnded(ShardId Shard) : ReaderReport(Shard);
 internal sealed record ReportReaders(IReadOnlyList<ReaderReport> Reports) : NodeEffect;
 
 /// <summary>An event that the host passes to the node's <see cref="FetchHub"/>.</summary>
-internal abstract record HubMessage;
+internal closed record HubMessage;
 
 /// <summary>A partition was opened. The hub must receive the opening before any executor does.</summary>
 internal sealed record PartitionOpened(SourceOpening Opening) : HubMessage;
@@ -51,19 +51,22 @@ internal sealed record RunFetched(RoutedRun Run, FetchStream Stream) : HubMessag
 /// <summary>A clock tick at or after <see cref="FetchHub.NextDueMs"/>.</summary>
 internal sealed record HubTimePassed : HubMessage;
 
+/// <summary>What the hub asks of the consumers and the executors.</summary>
+internal closed record HubEffect;
+
 /// <summary>Fetch a source partition from this offset. This replaces the previous fetch of the partition on the same stream.</summary>
-internal sealed record ReadSource(SourceOpening Opening, FetchStream Stream, long From) : NodeEffect;
+internal sealed record ReadSource(SourceOpening Opening, FetchStream Stream, long From) : HubEffect;
 
 /// <summary>Pause or resume fetching a source partition.</summary>
-internal sealed record PauseSource(TopicPartition Partition, FetchStream Stream, bool Pause) : NodeEffect;
+internal sealed record PauseSource(TopicPartition Partition, FetchStream Stream, bool Pause) : HubEffect;
 
 /// <summary>Stop fetching a source partition on this stream.</summary>
-internal sealed record StopSource(TopicPartition Partition, FetchStream Stream) : NodeEffect;
+internal sealed record StopSource(TopicPartition Partition, FetchStream Stream) : HubEffect;
 
 /// <summary>
 /// Post a run to an executor for these of its shards. Deliveries must arrive in order. The executor releases the run; release it if the executor has ended.
 /// </summary>
-internal sealed record DeliverRun(int Executor, RoutedRun Run, FetchStream Stream, List<ShardId> Shards) : NodeEffect
+internal sealed record DeliverRun(int Executor, RoutedRun Run, FetchStream Stream, List<ShardId> Shards) : HubEffect
 {
     /// <summary>Returns how much of a mailbox's byte limit the run takes.</summary>
     /// <remarks>

@@ -65,14 +65,14 @@ internal sealed class SharedFetch
     }
 
     /// <summary>Handles a fetched run, and takes ownership of it.</summary>
-    public void Receive(RoutedRun run, FetchStream stream, long nowMs, List<NodeEffect> effects)
+    public void Receive(RoutedRun run, FetchStream stream, long nowMs, List<HubEffect> effects)
     {
         logEnd = Math.Max(logEnd, run.To + run.Behind);
         (stream == FetchStream.Front ? front : behind).Receive(run, nowMs, effects);
     }
 
     /// <summary>Delivers buffered runs to the readers that have become ready. Then starts, moves, pauses, resumes or stops the two fetches.</summary>
-    public void Settle(long nowMs, List<NodeEffect> effects)
+    public void Settle(long nowMs, List<HubEffect> effects)
     {
         behind.Drain(effects);
         front.Drain(effects);
@@ -89,7 +89,7 @@ internal sealed class SharedFetch
     }
 
     /// <summary>Stops both fetches and releases their buffers.</summary>
-    public void Stop(List<NodeEffect> effects)
+    public void Stop(List<HubEffect> effects)
     {
         front.Stop(effects);
         behind.Stop(effects);

@@ -31,7 +31,7 @@ internal sealed class CallIsolation(SortedList<ShardId, ShardSlot> slots, bool i
     /// <summary>Handles a message of the coordinator.</summary>
     public void Handle(IsolationMessage message)
     {
-        turn = message switch { CallsSuspended => Turn.Draining, IsolationGranted => Turn.Granted, _ => Turn.None };
+        turn = message switch { CallsSuspended => Turn.Draining, IsolationGranted => Turn.Granted, CallsResumed => Turn.None };
         wasResumed |= message is CallsResumed;
     }
 

@@ -1,3 +1,4 @@
+using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Engine.Shards.Outages;
 
@@ -19,16 +20,16 @@ internal sealed class ExecutorSuspensions(CallIsolation isolation)
         if (message is ModuleResumed resumed) suspended.Remove(resumed.Module);
     }
 
-    public void Pass(SupervisorMessage message, ShardSuspensions shard, long nowMs, List<NodeEffect> effects)
+    public Handled Pass(SupervisorMessage message, ShardSuspensions shard, long nowMs, List<NodeEffect> effects)
     {
         switch (message)
         {
-            case ModuleSuspended(var module): shard.Suspend(module, nowMs); break;
-            case ModuleResumed(var module): shard.Resume(module, nowMs); break;
+            case ModuleSuspended(var module): shard.Suspend(module, nowMs); return Handled.Yes;
+            case ModuleResumed(var module): shard.Resume(module, nowMs); return Handled.Yes;
             case HeldCallsRequested(var module, var probe):
                 if (shard.Report(module, isolation.IsDeferring ? null : probe, nowMs) is { } report) effects.Add(report);
-                break;
-            default: throw new ArgumentOutOfRangeException(nameof(message), message, "Unknown supervisor message type.");
+                return Handled.Yes;
+            case null: throw new ArgumentNullException(nameof(message));
         }
     }
 }

@@ -1,9 +1,10 @@
+using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Shards;
 
 namespace Analytics.Actors.Engine.Nodes;
 
 /// <summary>An effect that the host passes to the process's <see cref="IsolationCoordinator"/>, in the order in which its executor emitted it.</summary>
-internal abstract record IsolationEffect : NodeEffect;
+internal closed record IsolationEffect : NodeEffect;
 
 /// <summary>The executor has a call that must run alone.</summary>
 internal sealed record RequestIsolation : IsolationEffect;
@@ -15,7 +16,7 @@ internal sealed record ReportCallsDrained : IsolationEffect;
 internal sealed record ReleaseIsolation : IsolationEffect;
 
 /// <summary>A message of the <see cref="IsolationCoordinator"/>. Each executor must receive these messages in order, and exactly once.</summary>
-internal abstract record IsolationMessage : NodeMessage;
+internal closed record IsolationMessage : NodeMessage;
 
 /// <summary>The executor must dispatch no call until <see cref="CallsResumed"/>. It responds with <see cref="ReportCallsDrained"/>.</summary>
 internal sealed record CallsSuspended : IsolationMessage;
@@ -39,25 +40,27 @@ internal sealed class IsolationCoordinator(int executors)
     private readonly HashSet<int> drained = [];
 
     /// <summary>Handles the effect of one executor, and adds the messages that the host must deliver.</summary>
-    public void Handle(int executor, IsolationEffect effect, List<(int Executor, IsolationMessage Message)> messages)
+    public Handled Handle(int executor, IsolationEffect effect, List<(int Executor, IsolationMessage Message)> messages)
     {
         switch (effect)
         {
             case RequestIsolation when !requests.Contains(executor):
                 requests.Enqueue(executor);
                 if (requests.Count == 1) Broadcast(new CallsSuspended(), messages);
-                break;
+                return Handled.Yes;
             case ReportCallsDrained when requests.Count > 0 && !drained.Contains(executor):
                 drained.Add(executor);
                 if (drained.Count == executors) messages.Add((requests.Peek(), new IsolationGranted()));
-                break;
+                return Handled.Yes;
             case ReleaseIsolation when drained.Count == executors && requests.Peek() == executor:
                 requests.Dequeue();
                 drained.Clear();
                 Broadcast(new CallsResumed(), messages);
                 if (requests.Count > 0) Broadcast(new CallsSuspended(), messages);
-                break;
-            default: throw new InvalidOperationException($"Shard executor {executor} emitted {effect.GetType().Name} out of order.");
+                return Handled.Yes;
+            case RequestIsolation or ReportCallsDrained or ReleaseIsolation:
+                throw new InvalidOperationException($"Shard executor {executor} emitted {effect.GetType().Name} out of order.");
+            case null: throw new ArgumentNullException(nameof(effect));
         }
     }
 

@@ -16,7 +16,7 @@ namespace Analytics.Actors.Engine.Nodes;
 // Messages that a node receives are named in the past tense. Effects that its host executes are named in the imperative.
 
 /// <summary>An event that the host passes to <see cref="NodeCore"/>.</summary>
-internal abstract record NodeMessage;
+internal closed record NodeMessage;
 
 /// <summary>The cluster has assigned these shards to the node.</summary>
 internal sealed record ShardsAssigned(IReadOnlyList<ShardId> Shards) : NodeMessage;
@@ -147,7 +147,7 @@ internal sealed record AbandonShard(ShardId Shard, Epoch Epoch) : NodeEffect;
 internal sealed record Commit(IReadOnlyList<ShardCheckpoint> Checkpoints) : NodeEffect;
 
 /// <summary>An effect for the host's sender of outputs.</summary>
-internal abstract record OutputEffect : NodeEffect;
+internal closed record OutputEffect : NodeEffect;
 
 /// <summary>Prepare exactly-once output for a shard that was taken over. This effect precedes all others for that shard and epoch.</summary>
 /// <param name="Writer">The transactional id in the last checkpoint, or an empty string.</param>

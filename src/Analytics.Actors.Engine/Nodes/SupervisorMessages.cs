@@ -6,7 +6,7 @@ using Analytics.Actors.Engine.Shards.Outages;
 namespace Analytics.Actors.Engine.Nodes;
 
 /// <summary>A message of the <c>ModuleSupervisor</c> for all executors. Each executor must receive the supervisor's messages in order.</summary>
-internal abstract record SupervisorMessage : NodeMessage;
+internal closed record SupervisorMessage : NodeMessage;
 
 /// <summary>The shards must start no call of the module.</summary>
 internal sealed record ModuleSuspended(string Module) : SupervisorMessage;

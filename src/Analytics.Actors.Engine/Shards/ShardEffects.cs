@@ -6,10 +6,10 @@ using Analytics.Actors.Engine.Outputs;
 namespace Analytics.Actors.Engine.Shards;
 
 /// <summary>An output of the node's state machine: an action that the host must perform.</summary>
-internal abstract record NodeEffect;
+internal closed record NodeEffect;
 
 /// <summary>Read shard state in the background. Report a failure with <c>LoadFailed</c>.</summary>
-internal abstract record ShardLoad(ShardId Shard, Epoch Epoch) : NodeEffect;
+internal closed record ShardLoad(ShardId Shard, Epoch Epoch) : NodeEffect;
 
 /// <summary>Read the rows of these stations and their windows. Report with <c>StationsLoaded</c>.</summary>
 internal sealed record LoadStations(ShardId Shard, Epoch Epoch, IReadOnlyList<string> Stations, IReadOnlyList<string> WindowKeys) : ShardLoad(Shard, Epoch);

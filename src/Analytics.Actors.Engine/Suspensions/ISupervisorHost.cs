@@ -27,7 +27,7 @@ internal interface ISupervisorHost
     void Report(SupervisorEvent happened);
 }
 
-internal abstract record SupervisorEvent(string Module);
+internal closed record SupervisorEvent(string Module);
 
 internal sealed record SuspensionBegan(string Module, string Error) : SupervisorEvent(Module);
 

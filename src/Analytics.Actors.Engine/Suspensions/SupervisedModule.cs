@@ -1,3 +1,4 @@
+using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
@@ -104,22 +105,7 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
 
     public void Receive(SupervisorEffect effect, long nowMs)
     {
-        switch (effect)
-        {
-            case ReportEvidence(var counted):
-                evidence.Receive(counted, nowMs);
-                break;
-            case ReportFailingDependency when calls.Withheld.Exists(failure => MayWait(failure, nowMs)):
-                lingerUntilMs = nowMs + LingerMs;
-                break;
-            case ReportHeldCalls report:
-                module = report.Module;
-                evidence.Messenger = report.Shard;
-                var isFounded = lastFailure.IsUnloadable || isSparse || evidence.IsSufficient(nowMs);
-                suspension?.Receive(report, isFounded, nowMs);
-                break;
-        }
-
+        Apply(effect, nowMs);
         Advance(nowMs);
     }
 
@@ -180,6 +166,28 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
         long? lingerEndMs = isWithholding && lingerUntilMs > nowMs ? lingerUntilMs : null;
         var dueMs = suspension?.DueMs ?? VerifiedByMs ?? lingerEndMs;
         if (DueTimes.Earlier(dueMs, evidence.DueMs) is { } earliestMs) host.WakeAt(earliestMs);
+    }
+
+    private Handled Apply(SupervisorEffect effect, long nowMs)
+    {
+        switch (effect)
+        {
+            case ReportEvidence(var counted):
+                evidence.Receive(counted, nowMs);
+                return Handled.Yes;
+            case ReportFailingDependency when calls.Withheld.Exists(failure => MayWait(failure, nowMs)):
+                lingerUntilMs = nowMs + LingerMs;
+                return Handled.Yes;
+            case ReportFailingDependency:
+                return Handled.Yes;
+            case ReportHeldCalls report:
+                module = report.Module;
+                evidence.Messenger = report.Shard;
+                var isFounded = lastFailure.IsUnloadable || isSparse || evidence.IsSufficient(nowMs);
+                suspension?.Receive(report, isFounded, nowMs);
+                return Handled.Yes;
+            case null: throw new ArgumentNullException(nameof(effect));
+        }
     }
 
     private static bool MayWait(Failure failure, long nowMs)

@@ -4,7 +4,7 @@ using Analytics.Actors.Engine.Checkpoints;
 namespace Analytics.Actors.Engine.Transactions;
 
 /// <summary>One blocking operation on Kafka that <see cref="TransactionalSender"/> asks its host to execute.</summary>
-internal abstract record SenderStep;
+internal closed record SenderStep;
 
 /// <summary>
 /// Dispose of the previous producer, create a new one, and call InitTransactions. This ends an open transaction of the previous producer.

@@ -72,7 +72,7 @@ internal sealed class TransactionalSender(string firstWriter, long bytesMax = 8 
 
     private bool HasUnfenced => shards.Values.Any(shard => shard.Unfenced is not null);
 
-    public void Handle(OutputEffect effect)
+    public Handled Handle(OutputEffect effect)
     {
         switch (effect)
         {
@@ -85,18 +85,20 @@ internal sealed class TransactionalSender(string firstWriter, long bytesMax = 8 
                     Unfenced = needsFence ? open.Writer : null,
                 };
                 foreach (var entry in open.Restored) Add(opened, entry).InDoubtThrough = entry.Sequence;
-                break;
+                return Handled.Yes;
             case SendOutputs send when shards.TryGetValue((send.Shard, send.Epoch), out var shard):
                 foreach (var entry in send.Entries) Add(shard, entry);
-                break;
+                return Handled.Yes;
             case ConfirmClaim claim when shards.TryGetValue((claim.Shard, claim.Epoch), out var shard):
                 shard.Claimed = claim.Generation;
-                break;
+                return Handled.Yes;
             case ReleaseOutputs release when shards.TryGetValue((release.Shard, release.Epoch), out var shard):
                 Release(shard.Channels[release.Destination], release.RemovedUpTo);
-                break;
-            default:
-                break;
+                return Handled.Yes;
+            // The shard was abandoned.
+            case SendOutputs or ConfirmClaim or ReleaseOutputs:
+                return Handled.Yes;
+            case null: throw new ArgumentNullException(nameof(effect));
         }
     }
 

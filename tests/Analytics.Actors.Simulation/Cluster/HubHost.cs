@@ -40,28 +40,28 @@ internal sealed class HubHost
         if (Cluster.Bug.OnHubMessage(process, message) is not { } received) return;
         if (received is ReadersReported reported)
             World.Log(() => $"{process.Name} executor {reported.Executor}: {string.Join("; ", reported.Reports.Select(Describe))}");
-        List<NodeEffect> effects = [];
+        List<HubEffect> effects = [];
         hub.Handle(received, NowMs, effects);
         Cluster.Bug.OnHubEffects(effects);
         foreach (var effect in effects) Execute(effect);
         PlanTick();
     }));
 
-    private void Execute(NodeEffect effect)
+    private Handled Execute(HubEffect effect)
     {
         // An executor may have crashed the process while it handled an earlier effect.
-        if (!process.IsAlive) return;
+        if (!process.IsAlive) return Handled.Yes;
         switch (effect)
         {
-            case ReadSource read: process.Sources.Read(read); break;
-            case PauseSource pause: process.Sources.Pause(pause); break;
-            case StopSource stop: process.Sources.Stop(stop); break;
+            case ReadSource read: process.Sources.Read(read); return Handled.Yes;
+            case PauseSource pause: process.Sources.Pause(pause); return Handled.Yes;
+            case StopSource stop: process.Sources.Stop(stop); return Handled.Yes;
             case DeliverRun(var executor, var run, var stream, var shards):
                 World.Log(() =>
                     $"{process.Name} executor {executor} gets {run.Partition} {run.From} to {run.To}, {stream}, for shards {string.Join(',', shards)}");
                 process.Handle(new RunArrived(run, shards), process.Executors.All[executor]);
-                break;
-            default: throw new InvalidOperationException(effect.ToString());
+                return Handled.Yes;
+            case null: throw new ArgumentNullException(nameof(effect));
         }
     }
 

@@ -30,7 +30,7 @@ internal record PlantedBug(string Name, string Breaks)
     public Func<SimulatedProcess, HubMessage, HubMessage?> OnHubMessage { get; init; } = (_, message) => message;
 
     /// <summary>Changes the effects with which the fetch hub responds to one message.</summary>
-    public Action<List<NodeEffect>> OnHubEffects { get; init; } = _ => { };
+    public Action<List<HubEffect>> OnHubEffects { get; init; } = _ => { };
 
     /// <summary>Gives the executors other limits than the checkers know.</summary>
     public Func<FetchLimits, FetchLimits> OnExecutorLimits { get; init; } = limits => limits;

@@ -519,7 +519,7 @@ internal sealed class CoreNode
 
         private void Send(HubMessage message)
         {
-            List<NodeEffect> effects = [];
+            List<HubEffect> effects = [];
             hub.Handle(message, node.NowMs, effects);
             foreach (var effect in effects) CarryOut(effect);
         }
@@ -572,6 +572,27 @@ internal sealed class CoreNode
             });
         }
 
+        private void CarryOut(HubEffect effect)
+        {
+            switch (effect)
+            {
+                case DeliverRun delivery:
+                    Do("mailbox", () => Handle(new RunArrived(delivery.Run, delivery.Shards)));
+                    break;
+                case ReadSource read:
+                    sources[(read.Opening.Partition, read.Stream)] = new SharedReading { Opening = read.Opening, Next = read.From };
+                    PumpSource(read.Opening.Partition, read.Stream);
+                    break;
+                case PauseSource pause:
+                    sources[(pause.Partition, pause.Stream)].IsPaused = pause.Pause;
+                    PumpSource(pause.Partition, pause.Stream);
+                    break;
+                case StopSource stop:
+                    sources.Remove((stop.Partition, stop.Stream));
+                    break;
+            }
+        }
+
         private void CarryOut(NodeEffect effect)
         {
             switch (effect)
@@ -592,20 +613,6 @@ internal sealed class CoreNode
                     break;
                 case ReportReaders report:
                     Send(new ReadersReported(0, report.Reports));
-                    break;
-                case DeliverRun delivery:
-                    Do("mailbox", () => Handle(new RunArrived(delivery.Run, delivery.Shards)));
-                    break;
-                case ReadSource read:
-                    sources[(read.Opening.Partition, read.Stream)] = new SharedReading { Opening = read.Opening, Next = read.From };
-                    PumpSource(read.Opening.Partition, read.Stream);
-                    break;
-                case PauseSource pause:
-                    sources[(pause.Partition, pause.Stream)].IsPaused = pause.Pause;
-                    PumpSource(pause.Partition, pause.Stream);
-                    break;
-                case StopSource stop:
-                    sources.Remove((stop.Partition, stop.Stream));
                     break;
                 case Commit commit:
                     Do("store", () =>

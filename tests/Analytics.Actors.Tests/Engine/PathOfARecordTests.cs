@@ -40,6 +40,7 @@ public sealed class PathOfARecordTests : ISupervisorHost
     };
     private readonly MemoryCheckpointStore store = new(StoreId);
     private readonly List<NodeEffect> effects = [];
+    private readonly List<HubEffect> hubEffects = [];
     private readonly NodeCore core;
     private readonly ModuleSupervisor supervisor;
     private long nowMs = CoreNode.StartMs;
@@ -57,7 +58,7 @@ public sealed class PathOfARecordTests : ISupervisorHost
     {
         // 1. The node takes both shards over. They request the records that follow their position in the source.
         var hub = await StartShardsAsync();
-        var read = Take<ReadSource>();
+        var read = TakeOfHub<ReadSource>();
         read.From.ShouldBe(0);
 
         // 2. On the consumer thread, the run builder splits the record by station, for all shards at once. The manifest lists the stations of the batch.
@@ -68,8 +69,8 @@ public sealed class PathOfARecordTests : ISupervisorHost
         run.Manifests.Count.ShouldBe(1);
 
         // 3. The hub delivers the run to the shards at its position.
-        hub.Handle(new RunFetched(run, read.Stream), nowMs, effects);
-        var delivery = Take<DeliverRun>();
+        hub.Handle(new RunFetched(run, read.Stream), nowMs, hubEffects);
+        var delivery = TakeOfHub<DeliverRun>();
         delivery.Shards.ShouldBe([BatchShard, OtherShard], ignoreOrder: true);
 
         // 4 to 7. Each shard buffers the record while the store loads its station. It then applies the record.
@@ -140,9 +141,9 @@ public sealed class PathOfARecordTests : ISupervisorHost
         foreach (var greeting in TakeAll<SendMessage>()) Handle(new MessageArrived(greeting.Message));
         var opening = new SourceOpening(Source, 0, 0, 0, null, new SourceRules(Source, 0, [new RulesFrom(0, 0)]));
         var hub = new FetchHub(FetchLimits.Default);
-        hub.Handle(new PartitionOpened(opening), nowMs, effects);
+        hub.Handle(new PartitionOpened(opening), nowMs, hubEffects);
         Handle(new SourceOpened(opening));
-        foreach (var report in TakeAll<ReportReaders>()) hub.Handle(new ReadersReported(0, report.Reports), nowMs, effects);
+        foreach (var report in TakeAll<ReportReaders>()) hub.Handle(new ReadersReported(0, report.Reports), nowMs, hubEffects);
         return hub;
     }
 
@@ -173,6 +174,13 @@ public sealed class PathOfARecordTests : ISupervisorHost
     {
         core.Handle(message, nowMs, effects);
         core.Settle(nowMs, effects);
+    }
+
+    private T TakeOfHub<T>() where T : HubEffect
+    {
+        var taken = hubEffects.OfType<T>().First();
+        hubEffects.Remove(taken);
+        return taken;
     }
 
     private List<T> TakeAll<T>() where T : NodeEffect

@@ -32,10 +32,10 @@ public class NodeDefects
         await using var node = new DefectTestNode(OneModule(), new Dictionary<string, int> { [Meters] = 1 }, new Dictionary<string, IModule>());
         await node.Host.StartAsync(default);
         node.Host.Failure.IsCompleted.ShouldBeFalse();
-        // An unknown message type violates an invariant.
-        node.Host.Running!.Shards.Post(new UnknownMessage());
-        await Should.ThrowAsync<ArgumentOutOfRangeException>(() => node.Host.Running!.Executors.Completion.EventuallyAsync());
-        await Should.ThrowAsync<ArgumentOutOfRangeException>(() => node.Host.Failure.EventuallyAsync());
+        // A message without its list fails outside of all shards.
+        node.Host.Running!.Shards.Post(new ShardsRevoked(null!));
+        await Should.ThrowAsync<NullReferenceException>(() => node.Host.Running!.Executors.Completion.EventuallyAsync());
+        await Should.ThrowAsync<NullReferenceException>(() => node.Host.Failure.EventuallyAsync());
         node.Host.Context.Observer.Failure.ShouldNotBeNull();
         (await node.Host.IsReadyAsync()).ShouldBeFalse();
     }
@@ -89,6 +89,4 @@ public class NodeDefects
         new CallId(new ShardId(0), new Epoch(1), station, 1), module,
         new ModuleInput($"S{station}", 0, [],
             new DataQuality { AvailableTopics = [], MissingTopics = [], FailedTopics = [], TotalTopics = 0, AgeSeconds = [], Overwritten = [] }));
-
-    private sealed record UnknownMessage : NodeMessage;
 }

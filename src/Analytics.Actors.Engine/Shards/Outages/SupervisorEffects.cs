@@ -6,7 +6,7 @@ using Analytics.Actors.Core.Protocol;
 namespace Analytics.Actors.Engine.Shards.Outages;
 
 /// <summary>An effect that the host passes to the process's <c>ModuleSupervisor</c>.</summary>
-internal abstract record SupervisorEffect(string ModuleName) : NodeEffect;
+internal closed record SupervisorEffect(string ModuleName) : NodeEffect;
 
 /// <param name="IsPaused">True if the shard has reached a limit that pauses reading.</param>
 /// <param name="HasWorked">True if a call of the module has ever succeeded in the shard.</param>

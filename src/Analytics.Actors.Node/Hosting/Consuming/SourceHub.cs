@@ -1,3 +1,4 @@
+using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Fetching;
 using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Engine.Shards;
@@ -15,7 +16,7 @@ internal sealed class SourceHub : IAsyncDisposable
 {
     private readonly Lock gate = new();
     private readonly FetchHub hub = new(FetchLimits.Default);
-    private readonly List<NodeEffect> effects = [];
+    private readonly List<HubEffect> effects = [];
     private readonly Mailbox<object>[] mailboxes;
     private readonly TimeProvider time;
     private readonly ITimer timer;
@@ -121,15 +122,15 @@ internal sealed class SourceHub : IAsyncDisposable
         timer.Change(TimeSpan.FromMilliseconds(Math.Max(1, dueMs - nowMs)), Timeout.InfiniteTimeSpan);
     }
 
-    private void Execute(NodeEffect effect)
+    private Handled Execute(HubEffect effect)
     {
         switch (effect)
         {
-            case DeliverRun delivery: Post(delivery); break;
-            case ReadSource read: Consumers.Read(read); break;
-            case PauseSource pause: Consumers.Pause(pause); break;
-            case StopSource stop: Consumers.Stop(stop); break;
-            default: throw new InvalidOperationException($"Unsupported effect: {effect}.");
+            case DeliverRun delivery: Post(delivery); return Handled.Yes;
+            case ReadSource read: Consumers.Read(read); return Handled.Yes;
+            case PauseSource pause: Consumers.Pause(pause); return Handled.Yes;
+            case StopSource stop: Consumers.Stop(stop); return Handled.Yes;
+            case null: throw new ArgumentNullException(nameof(effect));
         }
     }
 }

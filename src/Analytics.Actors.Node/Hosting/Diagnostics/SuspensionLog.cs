@@ -1,3 +1,4 @@
+using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Suspensions;
 using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.LogEvents;
@@ -10,20 +11,20 @@ internal sealed class SuspensionLog(ILogger logger, NodeObserver observer)
 {
     private const int ErrorLengthMax = 500;
 
-    public void Add(SupervisorEvent happened)
+    public Handled Add(SupervisorEvent happened)
     {
         switch (happened)
         {
             case SuspensionBegan(var module, var error):
                 logger.ModuleSuspended(module, error);
                 observer.ModuleEvent("suspended", null, $"Module {module} is suspended: {Shorten(error)}", isProblem: true);
-                break;
+                return Handled.Yes;
             case SuspensionEnded(var module, var cause, var durationMs):
                 logger.ModuleResumed(module, durationMs / 1_000, Describe(cause));
                 observer.ModuleEvent(
                     "resumed", TimeSpan.FromMilliseconds(durationMs), $"Module {module} is resumed. {Describe(cause)}", cause != SuspensionEnd.Success);
-                break;
-            default: throw new ArgumentOutOfRangeException(nameof(happened), happened, "Unknown supervisor event type.");
+                return Handled.Yes;
+            case null: throw new ArgumentNullException(nameof(happened));
         }
     }
 

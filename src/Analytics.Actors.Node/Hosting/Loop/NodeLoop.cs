@@ -271,43 +271,43 @@ internal sealed class NodeLoop
         outputsToSend.Clear();
     }
 
-    private void Execute(NodeEffect effect)
+    private Handled Execute(NodeEffect effect)
     {
         switch (effect)
         {
-            case BeginCall begin: callsToStart.Add(begin.Call); break;
-            case SendOutputs send: outputsToSend.Add(send); break;
-            case OutputEffect other: outputs.Execute(other); break;
-            case Commit commit: _ = CommitAsync(commit.Checkpoints); break;
+            case BeginCall begin: callsToStart.Add(begin.Call); return Handled.Yes;
+            case SendOutputs send: outputsToSend.Add(send); return Handled.Yes;
+            case OutputEffect other: outputs.Execute(other); return Handled.Yes;
+            case Commit commit: _ = CommitAsync(commit.Checkpoints); return Handled.Yes;
             case TakeOver takeOver:
                 moves.TakingOver(takeOver.Shard);
                 _ = TakeOverAsync(takeOver.Shard);
-                break;
-            case ShardLoad load: _ = LoadAsync(load); break;
+                return Handled.Yes;
+            case ShardLoad load: _ = LoadAsync(load); return Handled.Yes;
             case AnnounceShard begins:
                 moves.Begins(begins.Shard);
                 router.ShardStarted(begins.Shard);
-                break;
+                return Handled.Yes;
             // A message to a shard of any executor of this node bypasses the cluster.
-            case SendMessage send when router.Runs(new ShardId(send.Message.To)): router.Post(new MessageArrived(send.Message)); break;
-            case SendMessage send: cluster.Send(send.Message); break;
-            case ReportReaders report: sources!.Report(number, report.Reports); break;
-            case RequestLogEnds: sources!.Ends.Request(); break;
+            case SendMessage send when router.Runs(new ShardId(send.Message.To)): router.Post(new MessageArrived(send.Message)); return Handled.Yes;
+            case SendMessage send: cluster.Send(send.Message); return Handled.Yes;
+            case ReportReaders report: sources!.Report(number, report.Reports); return Handled.Yes;
+            case RequestLogEnds: sources!.Ends.Request(); return Handled.Yes;
             case AbandonShard abandon:
                 router.ShardStopped(abandon.Shard);
                 Dispatch();
                 pool!.Cancel(abandon.Shard, abandon.Epoch);
                 outputs.Abandon(abandon.Shard, abandon.Epoch);
-                break;
-            case ReleaseShard release: Release(release); break;
-            case StationCommandEnded ended: router.CompleteCommand(ended.Number, ended.Outcome); break;
-            case IsolationEffect coordinated: isolation.Execute(number, coordinated); break;
-            case SupervisorEffect supervised: pool?.Execute(supervised); break;
-            case ReadConfiguration: configurations.Refresh(); break;
-            case ShardFenced fenced: moves.Fenced(fenced); break;
-            case ShardFailed failed: observer.ShardFailed(failed); break;
-            case Warn warn: observer.Warn(warn.Text); break;
-            default: throw new InvalidOperationException($"Unsupported effect: {effect}.");
+                return Handled.Yes;
+            case ReleaseShard release: Release(release); return Handled.Yes;
+            case StationCommandEnded ended: router.CompleteCommand(ended.Number, ended.Outcome); return Handled.Yes;
+            case IsolationEffect coordinated: isolation.Execute(number, coordinated); return Handled.Yes;
+            case SupervisorEffect supervised: pool?.Execute(supervised); return Handled.Yes;
+            case ReadConfiguration: configurations.Refresh(); return Handled.Yes;
+            case ShardFenced fenced: moves.Fenced(fenced); return Handled.Yes;
+            case ShardFailed failed: observer.ShardFailed(failed); return Handled.Yes;
+            case Warn warn: observer.Warn(warn.Text); return Handled.Yes;
+            case null: throw new ArgumentNullException(nameof(effect));
         }
     }
 

@@ -35,10 +35,9 @@ internal sealed class TransactionSteps(string group, OutputProducers producers, 
                 FenceWriter fence => Fence(fence.Writer),
                 ReadTails read => Read(read, cancellation),
                 RunTransaction transaction => CheckReadable(transaction) ?? Run(transaction),
-                _ => throw new UnreachableException(),
             };
         }
-        catch (Exception failure) when (failure is not UnreachableException)
+        catch (Exception failure)
         {
             return new StepOutcome($"The Kafka client has failed: {failure.Message}");
         }

@@ -67,7 +67,7 @@ internal sealed class CountingLog(ShardSettings? settings = null)
         public int AssignedCount => assigned.Count;
 
         /// <summary>Returns false if the effect is not a fetch request.</summary>
-        public bool Execute(NodeEffect effect)
+        public bool Execute(HubEffect effect)
         {
             if (effect is ReadSource read) assigned[(read.Opening.Partition, read.Stream)] = (read.Opening, read.From, false);
             if (effect is PauseSource pause) assigned[(pause.Partition, pause.Stream)] = assigned[(pause.Partition, pause.Stream)] with { IsPaused = pause.Pause };

@@ -253,7 +253,7 @@ public sealed class SharedFetchTests
 
     private void Handle(HubMessage message)
     {
-        List<NodeEffect> effects = [];
+        List<HubEffect> effects = [];
         hub.Handle(message, nowMs, effects);
         foreach (var delivery in effects.Where(effect => !consumer.Execute(effect)).Cast<DeliverRun>())
         {

@@ -91,11 +91,9 @@ public class ShardFailureTests
     {
         var node = new CoreNode(OneModule(), new CoreNodeOptions { Shards = 4 });
         node.Produce(Meters, Values(1, "S1", "S2"));
-        var failure = Should.Throw<ArgumentOutOfRangeException>(() => node.Send(new Unknown()));
+        var failure = Should.Throw<NullReferenceException>(() => node.Send(new ShardsRevoked(null!)));
         node.Core.Attribute(failure).ShouldBeSameAs(failure);
     }
-
-    private sealed record Unknown : NodeMessage;
 
     private static CoreNode BreakingNode(int shards, Func<bool> isBroken)
     {

@@ -60,11 +60,9 @@ public sealed class DemoNodeTests : IAsyncLifetime
     [Fact, Trait("Tier", "Gate")]
     public async Task A_failed_loop_fails_all_queries()
     {
-        node.Host.Running!.Shards.Post(new UnknownMessage());
-        await CheckQueriesFailAsync("Unknown node message type.");
+        node.Host.Running!.Shards.Post(new ShardsRevoked(null!));
+        await CheckQueriesFailAsync("Object reference not set to an instance of an object.");
     }
-
-    private sealed record UnknownMessage : NodeMessage;
 
     [Fact, Trait("Tier", "Gate")]
     public async Task A_node_that_is_asked_to_leave_fails_all_queries()

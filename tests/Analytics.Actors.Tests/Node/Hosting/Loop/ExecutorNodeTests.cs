@@ -222,18 +222,16 @@ public sealed class ExecutorNodeTests : IDisposable
         var router = node.Host.Running!.Shards;
         var phases = await router.PhasesAsync();
 
-        router.MailboxOf(1).Post(new UnknownMessage());
+        router.MailboxOf(1).Post(new ShardsRevoked(null!));
 
-        await Should.ThrowAsync<ArgumentOutOfRangeException>(() => node.Host.Failure.EventuallyAsync());
-        node.Host.Context.Observer.Failure.ShouldNotBeNull().ShouldContain("Unknown node message type");
+        await Should.ThrowAsync<NullReferenceException>(() => node.Host.Failure.EventuallyAsync());
+        node.Host.Context.Observer.Failure.ShouldNotBeNull().ShouldContain("Object reference not set");
         (await node.Host.IsReadyAsync()).ShouldBeFalse();
         (await node.Host.StopAsync()).ShouldHaveSingleItem().ShouldStartWith("the shards of executor 1 were not released");
         var owners = await node.Host.Connections!.Registrar.Store.ReadOwnersAsync(CancellationToken.None);
         owners.Where(owner => owner.IsReleased).Select(owner => owner.Shard)
             .ShouldBe(phases.Select(slot => slot.Shard).Where(shard => router.ExecutorOf(shard) != 1), ignoreOrder: true);
     }
-
-    private sealed record UnknownMessage : NodeMessage;
 
     // Divides the records among consecutive starts of a node, and describes everything that must not depend on the number of executors.
     private async Task<List<string>> ProcessAsync(params int[] executors)
