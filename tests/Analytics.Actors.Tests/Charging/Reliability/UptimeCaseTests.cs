@@ -31,7 +31,7 @@ public sealed class UptimeCaseTests
         var options = (expected["options"]?.AsArray() ?? []).Select(option => (string)option!);
         var records = Repository.Input(folder, name, (string?)expected["records"] ?? "input.log");
         var run = await CommandRun.RunAsync(["report", "--json", "--records", records, .. options]);
-        if ((expected["refusal"] ?? (run.Code == 0 ? null : expected["orRefusal"])) is { } refusal)
+        if (expected["refusal"] is { } refusal)
         {
             run.Code.ShouldBe(2, run.Error);
             run.Error.ShouldMatch((string)refusal!);
