@@ -28,19 +28,23 @@ internal sealed class FetchHub(FetchLimits limits)
         Settle(nowMs, effects);
     }
 
-    private Handled Dispatch(HubMessage message, long nowMs, List<HubEffect> effects)
+    private void Dispatch(HubMessage message, long nowMs, List<HubEffect> effects)
     {
+        // A missing case leaves this variable unassigned, which fails the build.
+        Exception unhandled;
         switch (message)
         {
-            case RunFetched fetched: Receive(fetched, nowMs, effects); return Handled.Yes;
+            case RunFetched fetched: Receive(fetched, nowMs, effects); return;
             case ReadersReported reported:
                 foreach (var report in reported.Reports) Apply(reported.Executor, report, nowMs);
-                return Handled.Yes;
-            case PartitionOpened opened: Open(opened.Opening, effects); return Handled.Yes;
-            case PartitionClosed closed: Close(closed.Partition, effects); return Handled.Yes;
-            case HubTimePassed: return Handled.Yes;
-            case null: throw new ArgumentNullException(nameof(message));
+                return;
+            case PartitionOpened opened: Open(opened.Opening, effects); return;
+            case PartitionClosed closed: Close(closed.Partition, effects); return;
+            case HubTimePassed: return;
+            case null: unhandled = new ArgumentNullException(nameof(message)); break;
         }
+
+        throw unhandled;
     }
 
     private void Open(SourceOpening opening, List<HubEffect> effects)
@@ -63,25 +67,30 @@ internal sealed class FetchHub(FetchLimits limits)
         else fetched.Run.Release();
     }
 
-    private Handled Apply(int executor, ReaderReport report, long nowMs)
+    private void Apply(int executor, ReaderReport report, long nowMs)
     {
         var shard = report.Shard;
+
+        // A missing case leaves this variable unassigned, which fails the build.
+        Exception unhandled;
         switch (report)
         {
             // A shard with an outdated opening starts again when it receives the new one.
             case ReaderStarted started:
                 Change(started.Opening)?.Add(new FetchReader(executor, shard, PaceOf(executor, shard)) { Position = started.From }, nowMs);
-                return Handled.Yes;
-            case ReaderStopped stopped: Change(stopped.Partition)?.Remove(executor, shard); return Handled.Yes;
+                return;
+            case ReaderStopped stopped: Change(stopped.Partition)?.Remove(executor, shard); return;
             case ReadinessChanged readiness:
-                if (Change(readiness.Partition)?.Find(executor, shard) is not { } reader) return Handled.Yes;
+                if (Change(readiness.Partition)?.Find(executor, shard) is not { } reader) return;
                 reader.IsReady = readiness.IsReady;
                 reader.CanWait = readiness.CanWait;
-                return Handled.Yes;
-            case ShardEnded: paces.Remove((executor, shard)); return Handled.Yes;
-            case ReaderProgressed: PaceOf(executor, shard).Progressed(nowMs); return Handled.Yes;
-            case null: throw new ArgumentNullException(nameof(report));
+                return;
+            case ShardEnded: paces.Remove((executor, shard)); return;
+            case ReaderProgressed: PaceOf(executor, shard).Progressed(nowMs); return;
+            case null: unhandled = new ArgumentNullException(nameof(report)); break;
         }
+
+        throw unhandled;
     }
 
     // Returns the partition's fetch and lists it for settling. Returns null if the partition is closed.

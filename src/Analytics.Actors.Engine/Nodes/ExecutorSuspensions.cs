@@ -20,16 +20,20 @@ internal sealed class ExecutorSuspensions(CallIsolation isolation)
         if (message is ModuleResumed resumed) suspended.Remove(resumed.Module);
     }
 
-    public Handled Pass(SupervisorMessage message, ShardSuspensions shard, long nowMs, List<NodeEffect> effects)
+    public void Pass(SupervisorMessage message, ShardSuspensions shard, long nowMs, List<NodeEffect> effects)
     {
+        // A missing case leaves this variable unassigned, which fails the build.
+        Exception unhandled;
         switch (message)
         {
-            case ModuleSuspended(var module): shard.Suspend(module, nowMs); return Handled.Yes;
-            case ModuleResumed(var module): shard.Resume(module, nowMs); return Handled.Yes;
+            case ModuleSuspended(var module): shard.Suspend(module, nowMs); return;
+            case ModuleResumed(var module): shard.Resume(module, nowMs); return;
             case HeldCallsRequested(var module, var probe):
                 if (shard.Report(module, isolation.IsDeferring ? null : probe, nowMs) is { } report) effects.Add(report);
-                return Handled.Yes;
-            case null: throw new ArgumentNullException(nameof(message));
+                return;
+            case null: unhandled = new ArgumentNullException(nameof(message)); break;
         }
+
+        throw unhandled;
     }
 }

@@ -40,28 +40,32 @@ internal sealed class IsolationCoordinator(int executors)
     private readonly HashSet<int> drained = [];
 
     /// <summary>Handles the effect of one executor, and adds the messages that the host must deliver.</summary>
-    public Handled Handle(int executor, IsolationEffect effect, List<(int Executor, IsolationMessage Message)> messages)
+    public void Handle(int executor, IsolationEffect effect, List<(int Executor, IsolationMessage Message)> messages)
     {
+        // A missing case leaves this variable unassigned, which fails the build.
+        Exception unhandled;
         switch (effect)
         {
             case RequestIsolation when !requests.Contains(executor):
                 requests.Enqueue(executor);
                 if (requests.Count == 1) Broadcast(new CallsSuspended(), messages);
-                return Handled.Yes;
+                return;
             case ReportCallsDrained when requests.Count > 0 && !drained.Contains(executor):
                 drained.Add(executor);
                 if (drained.Count == executors) messages.Add((requests.Peek(), new IsolationGranted()));
-                return Handled.Yes;
+                return;
             case ReleaseIsolation when drained.Count == executors && requests.Peek() == executor:
                 requests.Dequeue();
                 drained.Clear();
                 Broadcast(new CallsResumed(), messages);
                 if (requests.Count > 0) Broadcast(new CallsSuspended(), messages);
-                return Handled.Yes;
+                return;
             case RequestIsolation or ReportCallsDrained or ReleaseIsolation:
                 throw new InvalidOperationException($"Shard executor {executor} emitted {effect.GetType().Name} out of order.");
-            case null: throw new ArgumentNullException(nameof(effect));
+            case null: unhandled = new ArgumentNullException(nameof(effect)); break;
         }
+
+        throw unhandled;
     }
 
     private void Broadcast(IsolationMessage message, List<(int Executor, IsolationMessage Message)> messages)

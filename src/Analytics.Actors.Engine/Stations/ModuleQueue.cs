@@ -61,7 +61,7 @@ internal sealed class ModuleQueue(string module) : INamed
     public bool IsBusy => Running is not null || Next is not null;
 
     /// <summary>The trigger that has its input and waits for no other call of the module, or null.</summary>
-    public Trigger? Next => Running is null && !IsStuck && ready.Count > 0 && ready[0].Captured is not null ? ready[0] : null;
+    public Trigger? Next => Running is null && !IsStuck && ready.Count > 0 && ready[0].Phase == CallPhase.Ready ? ready[0] : null;
 
     /// <summary>All triggers, with the running trigger first.</summary>
     public IEnumerable<Trigger> All => (Running is null ? [] : new[] { Running }).Concat(ready).Concat(waiting ?? []);
@@ -77,7 +77,7 @@ internal sealed class ModuleQueue(string module) : INamed
     /// The next trigger, if it does not call the module. It reports no result once all earlier triggers have their outcomes.
     /// </summary>
     public Trigger? Skippable =>
-        Running is null && ready.Count > 0 && ready[0] is { IsSkipped: true, IsAwaiting: false, Captured: null } next ? next : null;
+        Running is null && ready.Count > 0 && ready[0] is { Phase: CallPhase.Awaiting, IsSkipped: true, IsAwaiting: false } next ? next : null;
 
     /// <summary>The first of the triggers that wait for no topic and are not running.</summary>
     public Trigger? First => ready.Count > 0 ? ready[0] : null;
@@ -118,12 +118,21 @@ internal sealed class ModuleQueue(string module) : INamed
         Insert(trigger, other => other.FollowsTimer(trigger.RecordMs));
     }
 
-    public void AddWaiting(Trigger trigger) => (waiting ??= []).Add(trigger);
+    public void AddWaiting(Trigger trigger)
+    {
+        trigger.MoveTo(CallPhase.Waiting);
+        waiting ??= [];
+        waiting.Add(trigger);
+    }
 
     public Trigger Waiting(int index) => waiting![index];
 
     /// <summary>Returns a trigger to the front of the queue, because outcomes are reported in trigger order.</summary>
-    public void PutBack(Trigger trigger) => ready.Prepend(trigger);
+    public void PutBack(Trigger trigger)
+    {
+        trigger.MoveTo(CallPhase.Ready);
+        ready.Prepend(trigger);
+    }
 
     public void Remove(Trigger trigger)
     {
@@ -134,6 +143,7 @@ internal sealed class ModuleQueue(string module) : INamed
     public Trigger? TakeNext(long nowMs)
     {
         if (Next is not { IsQueuedAfterCrash: false } next || next.RetryDueMs > nowMs) return null;
+        next.MoveTo(CallPhase.Running);
         Running = next;
         ready.RemoveAt(0);
         return Running;

@@ -16,12 +16,22 @@ internal sealed record OpenCall(string Module, string State, int Attempts, long?
         .. from queue in queues
            from trigger in queue.Value.All
            select new OpenCall(
-               queue.Key,
-               trigger == queue.Value.Running ? "running"
-                   : trigger.IsAwaiting || !trigger.IsRequested ? "waiting"
-                   : trigger.Captured is null ? "incomplete" : trigger.RetryDueMs > 0 ? "retry" : "queued",
-               trigger.Attempts, trigger.Captured?.NodeTimeMs,
-               trigger.Captured is null ? trigger.IncompleteDueMs : trigger != queue.Value.Running && trigger.RetryDueMs > 0 ? trigger.RetryDueMs : null,
+               queue.Key, StateOf(trigger), trigger.Attempts, trigger.Captured?.NodeTimeMs, DueMsOf(trigger),
                [.. trigger.Batches.Select(batch => batch.BatchId)]),
     ];
+
+    private static string StateOf(Trigger trigger) => trigger.Phase switch
+    {
+        CallPhase.Running => "running",
+        CallPhase.Ready => trigger.RetryDueMs > 0 ? "retry" : "queued",
+        CallPhase.Waiting => "incomplete",
+        _ => "waiting",
+    };
+
+    private static long? DueMsOf(Trigger trigger) => trigger switch
+    {
+        { Phase: CallPhase.Waiting } => trigger.IncompleteDueMs,
+        { Phase: CallPhase.Ready, RetryDueMs: > 0 } => trigger.RetryDueMs,
+        _ => null,
+    };
 }

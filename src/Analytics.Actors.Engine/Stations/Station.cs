@@ -256,7 +256,7 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
     }
 
     public bool MayProbe(Trigger trigger, bool mustBeNext) =>
-        trigger.Captured is not null && Calls.Of(trigger.Module) is { Running: null, IsStuck: false } queue && (!mustBeNext || queue.Next == trigger);
+        trigger.Phase == CallPhase.Ready && Calls.Of(trigger.Module) is { Running: null, IsStuck: false } queue && (!mustBeNext || queue.Next == trigger);
 
     public ModuleInput? TryBuildInput(Trigger trigger, long nowMs)
     {

@@ -86,6 +86,7 @@ internal partial struct StationCalls
     {
         foreach (var trigger in queue.TakeAll())
         {
+            trigger.MoveTo(CallPhase.Ended);
             station.Context.Calls.Remove(trigger);
             station.Context.Items.Untrack(station, trigger);
             CallOutcomes.ReportNoResult(station, trigger, reason, nowMs);

@@ -360,6 +360,7 @@ internal partial struct StationCalls
         else
         {
             queue.Remove(trigger);
+            trigger.MoveTo(CallPhase.New);
             context.Items.Untrack(station, trigger);
         }
         trigger.Cause = cause.Name;
@@ -390,6 +391,7 @@ internal partial struct StationCalls
         if (trigger.IsAwaiting || trigger.FailedDependencies is [_, ..])
         {
             trigger.Pinned = Inputs.PinAll(station, module, pinned, awaited, nowMs);
+            trigger.MoveTo(CallPhase.Awaiting);
             queue.Add(trigger);
         }
         else if (missing.Count > 0)
@@ -439,6 +441,7 @@ internal partial struct StationCalls
 
     private static void Capture(Station station, ModuleConfiguration module, Trigger trigger, long nowMs)
     {
+        trigger.MoveTo(CallPhase.Ready);
         trigger.Captured = Inputs.Capture(station, module, trigger, nowMs);
         trigger.Pinned = ArraySegment<CapturedTopic>.Empty;
         trigger.IncompleteDueMs = null;
@@ -496,6 +499,7 @@ internal partial struct StationCalls
         }
 
         trigger.Pinned = Inputs.PinAll(station, module, trigger.Pinned, awaited, nowMs);
+        trigger.MoveTo(CallPhase.Awaiting);
         trigger.IncompleteDueMs = null;
         trigger.IsInputSaved = false;
         station.CoreIsDirty = true;
@@ -507,6 +511,7 @@ internal partial struct StationCalls
     // Handles a final outcome: reports it, stores the output, and notifies the dependent triggers.
     private void Finish(Station station, ModuleConfiguration module, Trigger trigger, CallOutcome outcome, long nowMs, bool isAborted = false)
     {
+        trigger.MoveTo(CallPhase.Ended);
         station.Context.Calls.Remove(trigger);
         station.Context.Items.Untrack(station, trigger);
         // A result that is too large to send is reported as an error, so it must have no effects either.

@@ -24,6 +24,9 @@ internal sealed class Trigger(long id, string module)
 
     public string Module { get; } = module;
 
+    /// <summary>The state of a station's call. The call of a batch handler has its state in its queue, and stays new.</summary>
+    public CallPhase Phase { get; private set; }
+
     /// <summary>
     /// The batches that wait for the outcome. There are several if triggers were coalesced or a second had several charging orders.
     /// </summary>
@@ -156,6 +159,21 @@ internal sealed class Trigger(long id, string module)
 
     /// <summary>True if a timer with this due time may still be called before this call.</summary>
     public bool FollowsTimer(long dueMs) => Attempts == 0 && !IsOfTimer && KnownRecordMs >= dueMs;
+
+    public void MoveTo(CallPhase next)
+    {
+        var isAllowed = Phase switch
+        {
+            CallPhase.New => next is CallPhase.Awaiting or CallPhase.Waiting or CallPhase.Ready,
+            CallPhase.Awaiting => next is CallPhase.New or CallPhase.Waiting or CallPhase.Ready or CallPhase.Ended,
+            CallPhase.Waiting => next is CallPhase.New or CallPhase.Awaiting or CallPhase.Ready or CallPhase.Ended,
+            CallPhase.Ready => next is CallPhase.New or CallPhase.Running or CallPhase.Ended,
+            CallPhase.Running => next is CallPhase.Ready or CallPhase.Ended,
+            _ => false,
+        };
+        Invariant.Require(isAllowed);
+        Phase = next;
+    }
 
     /// <summary>Adds a batch that waits for the outcome.</summary>
     public void AddBatch(in PendingBatch batch)

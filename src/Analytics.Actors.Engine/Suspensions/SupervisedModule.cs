@@ -168,26 +168,30 @@ internal sealed class SupervisedModule(string name, string node, ISupervisorHost
         if (DueTimes.Earlier(dueMs, evidence.DueMs) is { } earliestMs) host.WakeAt(earliestMs);
     }
 
-    private Handled Apply(SupervisorEffect effect, long nowMs)
+    private void Apply(SupervisorEffect effect, long nowMs)
     {
+        // A missing case leaves this variable unassigned, which fails the build.
+        Exception unhandled;
         switch (effect)
         {
             case ReportEvidence(var counted):
                 evidence.Receive(counted, nowMs);
-                return Handled.Yes;
+                return;
             case ReportFailingDependency when calls.Withheld.Exists(failure => MayWait(failure, nowMs)):
                 lingerUntilMs = nowMs + LingerMs;
-                return Handled.Yes;
+                return;
             case ReportFailingDependency:
-                return Handled.Yes;
+                return;
             case ReportHeldCalls report:
                 module = report.Module;
                 evidence.Messenger = report.Shard;
                 var isFounded = lastFailure.IsUnloadable || isSparse || evidence.IsSufficient(nowMs);
                 suspension?.Receive(report, isFounded, nowMs);
-                return Handled.Yes;
-            case null: throw new ArgumentNullException(nameof(effect));
+                return;
+            case null: unhandled = new ArgumentNullException(nameof(effect)); break;
         }
+
+        throw unhandled;
     }
 
     private static bool MayWait(Failure failure, long nowMs)

@@ -72,8 +72,10 @@ internal sealed class TransactionalSender(string firstWriter, long bytesMax = 8 
 
     private bool HasUnfenced => shards.Values.Any(shard => shard.Unfenced is not null);
 
-    public Handled Handle(OutputEffect effect)
+    public void Handle(OutputEffect effect)
     {
+        // A missing case leaves this variable unassigned, which fails the build.
+        Exception unhandled;
         switch (effect)
         {
             case OpenOutputs open:
@@ -85,21 +87,23 @@ internal sealed class TransactionalSender(string firstWriter, long bytesMax = 8 
                     Unfenced = needsFence ? open.Writer : null,
                 };
                 foreach (var entry in open.Restored) Add(opened, entry).InDoubtThrough = entry.Sequence;
-                return Handled.Yes;
+                return;
             case SendOutputs send when shards.TryGetValue((send.Shard, send.Epoch), out var shard):
                 foreach (var entry in send.Entries) Add(shard, entry);
-                return Handled.Yes;
+                return;
             case ConfirmClaim claim when shards.TryGetValue((claim.Shard, claim.Epoch), out var shard):
                 shard.Claimed = claim.Generation;
-                return Handled.Yes;
+                return;
             case ReleaseOutputs release when shards.TryGetValue((release.Shard, release.Epoch), out var shard):
                 Release(shard.Channels[release.Destination], release.RemovedUpTo);
-                return Handled.Yes;
+                return;
             // The shard was abandoned.
             case SendOutputs or ConfirmClaim or ReleaseOutputs:
-                return Handled.Yes;
-            case null: throw new ArgumentNullException(nameof(effect));
+                return;
+            case null: unhandled = new ArgumentNullException(nameof(effect)); break;
         }
+
+        throw unhandled;
     }
 
     /// <summary>Stops sending for a shard that was given up in this epoch. A running transaction may still commit its entries.</summary>

@@ -175,7 +175,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
                 Effects = new EffectCheck(() => context.Pipeline, options.MaxRecordBytes),
                 CodeEntered = () => CrashPoint.Reached(CrashPoint.ModuleRunning),
             },
-            message => router.Post(message), happened => log.Add(happened), TimeProvider.System)
+            message => router.Post(message), log.Add, TimeProvider.System)
         {
             RunsAllShards = () => router.ShardCounts().Sum() == options.Shards,
         };

@@ -47,22 +47,27 @@ internal sealed class HubHost
         PlanTick();
     }));
 
-    private Handled Execute(HubEffect effect)
+    private void Execute(HubEffect effect)
     {
         // An executor may have crashed the process while it handled an earlier effect.
-        if (!process.IsAlive) return Handled.Yes;
+        if (!process.IsAlive) return;
+
+        // A missing case leaves this variable unassigned, which fails the build.
+        Exception unhandled;
         switch (effect)
         {
-            case ReadSource read: process.Sources.Read(read); return Handled.Yes;
-            case PauseSource pause: process.Sources.Pause(pause); return Handled.Yes;
-            case StopSource stop: process.Sources.Stop(stop); return Handled.Yes;
+            case ReadSource read: process.Sources.Read(read); return;
+            case PauseSource pause: process.Sources.Pause(pause); return;
+            case StopSource stop: process.Sources.Stop(stop); return;
             case DeliverRun(var executor, var run, var stream, var shards):
                 World.Log(() =>
                     $"{process.Name} executor {executor} gets {run.Partition} {run.From} to {run.To}, {stream}, for shards {string.Join(',', shards)}");
                 process.Handle(new RunArrived(run, shards), process.Executors.All[executor]);
-                return Handled.Yes;
-            case null: throw new ArgumentNullException(nameof(effect));
+                return;
+            case null: unhandled = new ArgumentNullException(nameof(effect)); break;
         }
+
+        throw unhandled;
     }
 
     private static string Describe(ReaderReport report) => $"shard {report.Shard} " + report switch

@@ -122,15 +122,19 @@ internal sealed class SourceHub : IAsyncDisposable
         timer.Change(TimeSpan.FromMilliseconds(Math.Max(1, dueMs - nowMs)), Timeout.InfiniteTimeSpan);
     }
 
-    private Handled Execute(HubEffect effect)
+    private void Execute(HubEffect effect)
     {
+        // A missing case leaves this variable unassigned, which fails the build.
+        Exception unhandled;
         switch (effect)
         {
-            case DeliverRun delivery: Post(delivery); return Handled.Yes;
-            case ReadSource read: Consumers.Read(read); return Handled.Yes;
-            case PauseSource pause: Consumers.Pause(pause); return Handled.Yes;
-            case StopSource stop: Consumers.Stop(stop); return Handled.Yes;
-            case null: throw new ArgumentNullException(nameof(effect));
+            case DeliverRun delivery: Post(delivery); return;
+            case ReadSource read: Consumers.Read(read); return;
+            case PauseSource pause: Consumers.Pause(pause); return;
+            case StopSource stop: Consumers.Stop(stop); return;
+            case null: unhandled = new ArgumentNullException(nameof(effect)); break;
         }
+
+        throw unhandled;
     }
 }

@@ -11,21 +11,25 @@ internal sealed class SuspensionLog(ILogger logger, NodeObserver observer)
 {
     private const int ErrorLengthMax = 500;
 
-    public Handled Add(SupervisorEvent happened)
+    public void Add(SupervisorEvent happened)
     {
+        // A missing case leaves this variable unassigned, which fails the build.
+        Exception unhandled;
         switch (happened)
         {
             case SuspensionBegan(var module, var error):
                 logger.ModuleSuspended(module, error);
                 observer.ModuleEvent("suspended", null, $"Module {module} is suspended: {Shorten(error)}", isProblem: true);
-                return Handled.Yes;
+                return;
             case SuspensionEnded(var module, var cause, var durationMs):
                 logger.ModuleResumed(module, durationMs / 1_000, Describe(cause));
                 observer.ModuleEvent(
                     "resumed", TimeSpan.FromMilliseconds(durationMs), $"Module {module} is resumed. {Describe(cause)}", cause != SuspensionEnd.Success);
-                return Handled.Yes;
-            case null: throw new ArgumentNullException(nameof(happened));
+                return;
+            case null: unhandled = new ArgumentNullException(nameof(happened)); break;
         }
+
+        throw unhandled;
     }
 
     /// <summary>Returns a module's error as a short text that the stores accept: without NUL and without half a surrogate pair.</summary>

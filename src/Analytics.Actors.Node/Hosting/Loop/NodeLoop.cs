@@ -271,44 +271,48 @@ internal sealed class NodeLoop
         outputsToSend.Clear();
     }
 
-    private Handled Execute(NodeEffect effect)
+    private void Execute(NodeEffect effect)
     {
+        // A missing case leaves this variable unassigned, which fails the build.
+        Exception unhandled;
         switch (effect)
         {
-            case BeginCall begin: callsToStart.Add(begin.Call); return Handled.Yes;
-            case SendOutputs send: outputsToSend.Add(send); return Handled.Yes;
-            case OutputEffect other: outputs.Execute(other); return Handled.Yes;
-            case Commit commit: _ = CommitAsync(commit.Checkpoints); return Handled.Yes;
+            case BeginCall begin: callsToStart.Add(begin.Call); return;
+            case SendOutputs send: outputsToSend.Add(send); return;
+            case OutputEffect other: outputs.Execute(other); return;
+            case Commit commit: _ = CommitAsync(commit.Checkpoints); return;
             case TakeOver takeOver:
                 moves.TakingOver(takeOver.Shard);
                 _ = TakeOverAsync(takeOver.Shard);
-                return Handled.Yes;
-            case ShardLoad load: _ = LoadAsync(load); return Handled.Yes;
+                return;
+            case ShardLoad load: _ = LoadAsync(load); return;
             case AnnounceShard begins:
                 moves.Begins(begins.Shard);
                 router.ShardStarted(begins.Shard);
-                return Handled.Yes;
+                return;
             // A message to a shard of any executor of this node bypasses the cluster.
-            case SendMessage send when router.Runs(new ShardId(send.Message.To)): router.Post(new MessageArrived(send.Message)); return Handled.Yes;
-            case SendMessage send: cluster.Send(send.Message); return Handled.Yes;
-            case ReportReaders report: sources!.Report(number, report.Reports); return Handled.Yes;
-            case RequestLogEnds: sources!.Ends.Request(); return Handled.Yes;
+            case SendMessage send when router.Runs(new ShardId(send.Message.To)): router.Post(new MessageArrived(send.Message)); return;
+            case SendMessage send: cluster.Send(send.Message); return;
+            case ReportReaders report: sources!.Report(number, report.Reports); return;
+            case RequestLogEnds: sources!.Ends.Request(); return;
             case AbandonShard abandon:
                 router.ShardStopped(abandon.Shard);
                 Dispatch();
                 pool!.Cancel(abandon.Shard, abandon.Epoch);
                 outputs.Abandon(abandon.Shard, abandon.Epoch);
-                return Handled.Yes;
-            case ReleaseShard release: Release(release); return Handled.Yes;
-            case StationCommandEnded ended: router.CompleteCommand(ended.Number, ended.Outcome); return Handled.Yes;
-            case IsolationEffect coordinated: isolation.Execute(number, coordinated); return Handled.Yes;
-            case SupervisorEffect supervised: pool?.Execute(supervised); return Handled.Yes;
-            case ReadConfiguration: configurations.Refresh(); return Handled.Yes;
-            case ShardFenced fenced: moves.Fenced(fenced); return Handled.Yes;
-            case ShardFailed failed: observer.ShardFailed(failed); return Handled.Yes;
-            case Warn warn: observer.Warn(warn.Text); return Handled.Yes;
-            case null: throw new ArgumentNullException(nameof(effect));
+                return;
+            case ReleaseShard release: Release(release); return;
+            case StationCommandEnded ended: router.CompleteCommand(ended.Number, ended.Outcome); return;
+            case IsolationEffect coordinated: isolation.Execute(number, coordinated); return;
+            case SupervisorEffect supervised: pool?.Execute(supervised); return;
+            case ReadConfiguration: configurations.Refresh(); return;
+            case ShardFenced fenced: moves.Fenced(fenced); return;
+            case ShardFailed failed: observer.ShardFailed(failed); return;
+            case Warn warn: observer.Warn(warn.Text); return;
+            case null: unhandled = new ArgumentNullException(nameof(effect)); break;
         }
+
+        throw unhandled;
     }
 
     private async Task CommitAsync(IReadOnlyList<ShardCheckpoint> checkpoints)
