@@ -231,6 +231,7 @@ internal static class StationRows
             trigger.IsInputSaved = true;
             if (saved.CapturedMs > 0 || trigger.IsAwaiting || trigger.IsSkipped)
             {
+                trigger.MoveTo(saved.CapturedMs > 0 ? CallPhase.Ready : CallPhase.Awaiting);
                 queue.Add(trigger);
                 continue;
             }

@@ -7,6 +7,27 @@ using Analytics.Actors.Engine.Stations.Items;
 
 namespace Analytics.Actors.Engine.Stations;
 
+/// <summary>The state of a station's pending call. docs/architecture.md shows the causes of the transitions.</summary>
+internal enum CallPhase : byte
+{
+    /// <summary>The trigger is in no queue, because it was just created, or a later cause reuses it.</summary>
+    New,
+
+    /// <summary>The call needs the outcomes of other modules. A call that is skipped stays here until the earlier calls of its module have ended.</summary>
+    Awaiting,
+
+    /// <summary>A required topic has no data.</summary>
+    Waiting,
+
+    /// <summary>The input is captured.</summary>
+    Ready,
+
+    Running,
+
+    /// <summary>The outcome is final.</summary>
+    Ended,
+}
+
 /// <summary>
 /// A pending module call and the batches that wait for its outcome. Checkpoints persist it with its attempt count until the outcome is
 /// persisted, so it is retried after a crash but not forever.
