@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 using System.Text;
 using Analytics.Actors.Kafka.Connections;
 using Confluent.Kafka;
-using TopicPartition = Analytics.Actors.Core.TopicPartition;
 using static Analytics.Actors.Kafka.KafkaNative;
+using TopicPartition = Analytics.Actors.Core.TopicPartition;
 
 namespace Analytics.Actors.Kafka;
 

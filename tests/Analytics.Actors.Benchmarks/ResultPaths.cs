@@ -7,7 +7,6 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Tool.Demo.Fleet;
 using Analytics.Actors.Workshop.Bench;
 using Analytics.Actors.Workshop.Bench.InProcess;
-using Analytics.Actors.Workshop.Bench.Workloads;
 
 namespace Analytics.Actors.Benchmarks;
 
@@ -40,7 +39,7 @@ internal abstract class ResultsOfRecords(string name, double bytesMax) : HotPath
 
         core ??= new CoreDriver(ChargingPipeline.Read(Encoding.UTF8.GetBytes(Pipeline), Name).Configuration!, fetches.Peek()[0].TimestampMs, new()
         {
-            CheckpointIntervalMs = 1_000,
+            CheckpointIdleMs = 1_000,
             Called = _ => calls++,
             Outcome = new CallOutcome(CallOutcomeKind.Result, """{"seen":1}"""u8.ToArray(), ""),
         });

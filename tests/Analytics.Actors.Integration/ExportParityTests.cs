@@ -7,7 +7,6 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Modules.Code;
-using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Tests;
 

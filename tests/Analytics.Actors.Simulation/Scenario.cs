@@ -14,7 +14,7 @@ internal sealed record Scenario
     /// <summary>The number of records whose module call always kills the process.</summary>
     public required int Poisons { get; init; }
     public required int EnvelopeBytesMax { get; init; }
-    public required int CallsMax { get; init; }
+    public required int CallsInFlight { get; init; }
     public required long OutboxBytesMax { get; init; }
 
     /// <summary>The number of running calls from which a shard stops reading a backlog. It is not drawn, so that a seed keeps its other values.</summary>
@@ -26,15 +26,15 @@ internal sealed record Scenario
     public int WriteAheadCheckpoints => 1 + (Records / 4);
 
     /// <summary>The number of stations that a shard keeps in memory. It is often so small that stations are constantly passivated and reloaded.</summary>
-    public required int StationsMax { get; init; }
+    public required int Entities { get; init; }
     public required long PassivateAfterMs { get; init; }
 
     /// <summary>The number of stations of closed batches that a shard retains for late outcomes.</summary>
     public required int RetainedStationsMax { get; init; }
-    public required int ArrivalsMax { get; init; }
-    public required long CheckpointIntervalMs { get; init; }
-    public long DeferralMaxMs => 5 * CheckpointIntervalMs;
-    public required long UrgentIntervalMs { get; init; }
+    public required int MailboxMessages { get; init; }
+    public required long CheckpointIdleMs { get; init; }
+    public long CheckpointDeferMs => 5 * CheckpointIdleMs;
+    public required long CheckpointWaitingMs { get; init; }
     public required long ReleaseLimitMs { get; init; }
 
     /// <summary>True if source producers use transactions, whose markers occupy offsets.</summary>
@@ -67,14 +67,14 @@ internal sealed record Scenario
             Records = random.Next(20, 150),
             Poisons = random.Next(6) == 0 ? random.Next(1, 3) : 0,
             EnvelopeBytesMax = Small(3, 150, 512 * 1024),
-            CallsMax = Small(4, 3, 10_000),
+            CallsInFlight = Small(4, 3, 10_000),
             OutboxBytesMax = Small(4, 2_000, 16 * 1024 * 1024),
-            StationsMax = Small(2, random.Next(1, 4), 10_000),
+            Entities = Small(2, random.Next(1, 4), 10_000),
             PassivateAfterMs = random.Next(1_000, 60_000),
             RetainedStationsMax = Small(4, 2, 100_000),
-            ArrivalsMax = Small(4, 2, 10_000),
-            CheckpointIntervalMs = random.Next(100, 1_000),
-            UrgentIntervalMs = random.Next(5, 100),
+            MailboxMessages = Small(4, 2, 10_000),
+            CheckpointIdleMs = random.Next(100, 1_000),
+            CheckpointWaitingMs = random.Next(5, 100),
             ReleaseLimitMs = random.Next(100, 2_000),
             SessionTimeoutMs = random.Next(500, 2_000),
             Fetching = random.Next(3) == 0 ? FetchLimits.Default : FetchLimits.Default with

@@ -1,6 +1,3 @@
-using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging.Reliability;
-
 namespace Analytics.Actors.Charging.Uptime;
 
 /// <summary>Merges spans of time.</summary>

@@ -1,6 +1,3 @@
-using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging.Reliability;
-
 namespace Analytics.Actors.Charging.Uptime;
 
 /// <summary>Looks up the site, the current id and the dates of service of a charger.</summary>

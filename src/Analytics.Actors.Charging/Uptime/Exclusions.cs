@@ -1,6 +1,4 @@
 using System.Globalization;
-using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Literals;
 
 namespace Analytics.Actors.Charging.Uptime;

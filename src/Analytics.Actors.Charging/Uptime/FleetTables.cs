@@ -1,7 +1,5 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging.Reliability;
 
 namespace Analytics.Actors.Charging.Uptime;
 

@@ -1,5 +1,3 @@
-using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Times;
 using static Analytics.Actors.Core.Times.Milliseconds;
 

@@ -1,5 +1,3 @@
-using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging.Reliability;
 using NodaTime;
 using NodaTime.Text;
 

@@ -1,6 +1,3 @@
-using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging.Reliability;
-
 namespace Analytics.Actors.Charging.Uptime;
 
 /// <summary>The validated setting <c>ports</c>.</summary>

@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using Analytics.Actors.Core;
 using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Protocol;
 

@@ -1,6 +1,4 @@
 using System.Runtime.CompilerServices;
-using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging.Reliability;
 
 namespace Analytics.Actors.Charging.Uptime;
 

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Analytics.Actors.Core;
 using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;

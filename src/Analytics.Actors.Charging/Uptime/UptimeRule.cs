@@ -1,4 +1,3 @@
-using Analytics.Actors.Core;
 using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Protocol;
 

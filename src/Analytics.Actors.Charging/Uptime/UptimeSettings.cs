@@ -1,6 +1,3 @@
-using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging.Reliability;
-
 namespace Analytics.Actors.Charging.Uptime;
 
 /// <summary>The settings of the module <c>reliability</c>, as docs/reference/reliability.md describes them.</summary>

@@ -7,7 +7,7 @@ using Analytics.Actors.Core.Windows;
 namespace Analytics.Actors.Core.Modules;
 
 /// <summary>Checks the timers and items of a call before any of them takes effect. Not thread-safe.</summary>
-/// <param name="recordBytesMax">See <see cref="ShardSettings.RecordBytesMax"/>.</param>
+/// <param name="recordBytesMax">The size limit of a record, which also applies to a message between shards.</param>
 internal sealed class EffectRules(PipelineConfiguration pipeline, int recordBytesMax, long aheadMaxMs)
 {
     /// <summary>The number of timers that one module can have for one key.</summary>

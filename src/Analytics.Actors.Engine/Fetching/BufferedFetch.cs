@@ -1,5 +1,4 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Engine.Sources;
 
 namespace Analytics.Actors.Engine.Fetching;

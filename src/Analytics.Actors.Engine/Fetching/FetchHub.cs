@@ -1,6 +1,5 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Times;
-using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Engine.Sources;
 
 namespace Analytics.Actors.Engine.Fetching;

@@ -23,9 +23,9 @@ internal sealed class CommitPause(NodeSettings settings, SortedList<ShardId, Sha
     // Each output partition costs a broker request. The partitions are counted in a sample of the outputs.
     private const int PartitionsPerMs = 4, OutputsSampled = 200;
 
-    private readonly long minMs = Math.Min(settings.UrgentIntervalMinMs, settings.UrgentIntervalMs);
+    private readonly long minMs = Math.Min(settings.UrgentIntervalMinMs, settings.CheckpointWaitingMs);
     private readonly HashSet<TopicPartition> sampledPartitions = [];
-    private long tookMs, resultsMs = settings.UrgentIntervalMs, stateMs;
+    private long tookMs, resultsMs = settings.CheckpointWaitingMs, stateMs;
 
     // When the last records arrived before somebody began to wait. Later records do not extend the wait.
     private long awaitedRecordsMs;
@@ -42,7 +42,7 @@ internal sealed class CommitPause(NodeSettings settings, SortedList<ShardId, Sha
     public void Committed(IReadOnlyList<ShardCheckpoint> checkpoints, long durationMs)
     {
         tookMs = durationMs;
-        resultsMs = Math.Clamp((ResultsFactor * tookMs) + (PartitionsOf(checkpoints) / PartitionsPerMs), minMs, settings.UrgentIntervalMs);
+        resultsMs = Math.Clamp((ResultsFactor * tookMs) + (PartitionsOf(checkpoints) / PartitionsPerMs), minMs, settings.CheckpointWaitingMs);
         var writingMs = tookMs * LargeStateShareOf(checkpoints);
         stateMs = (long)Math.Max(ResultsFactor * writingMs, Math.Min(StateFactor * writingMs, LiveMaxMs));
     }
@@ -74,7 +74,7 @@ internal sealed class CommitPause(NodeSettings settings, SortedList<ShardId, Sha
         var endMs = committedMs + (hasRecords ? Math.Max(resultsMs, stateMs) : hasCalls ? resultsMs : minMs - tookMs);
         if (isLive) return endMs;
         // A backlog that has stalled may be waiting for this commit.
-        var stalledMs = backlogMs + (hasCalls ? LiveMaxMs : 0) + settings.UrgentIntervalMs;
+        var stalledMs = backlogMs + (hasCalls ? LiveMaxMs : 0) + settings.CheckpointWaitingMs;
         return Math.Max(endMs, Math.Min(committedMs + (BacklogFactor * tookMs), stalledMs));
     }
 

@@ -1,4 +1,3 @@
-using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Engine.Shards.Outages;
 

@@ -45,7 +45,7 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
 
             return DueTimes.Earlier(
                 awaitedMs is { } neededMs ? Math.Max(neededMs, pause.EndMs(lastMs)) : null,
-                changedMs is { } readyMs ? Math.Max(readyMs, lastMs + settings.CheckpointIntervalMs) : null);
+                changedMs is { } readyMs ? Math.Max(readyMs, lastMs + settings.CheckpointIdleMs) : null);
         }
     }
 
@@ -89,7 +89,7 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
         var release = slot.ReleaseIsDue(nowMs);
         // The final checkpoint reverts the attempts of running calls, so the next owner does not count them.
         if (release) slot.CallsUnfinished = shard.Calls.RunningCount;
-        var isIntervalOver = slot.CheckpointMs + settings.CheckpointIntervalMs <= nowMs;
+        var isIntervalOver = slot.CheckpointMs + settings.CheckpointIdleMs <= nowMs;
         var isDeferralOver = DeferralEndMs(slot) <= nowMs;
         var hasReason = release || (shard.IsDirty && (isDeferralOver || !shard.MayDefer)) || (shard.HasAcknowledged && isIntervalOver);
         if (!hasReason) return;
@@ -155,7 +155,7 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
     }
 
     private long DeferralEndMs(ShardSlot slot) =>
-        Math.Min(slot.DeferredSinceMs + settings.DeferralMaxMs, recordsMs + (QuietIntervals * settings.CheckpointIntervalMs));
+        Math.Min(slot.DeferredSinceMs + settings.CheckpointDeferMs, recordsMs + (QuietIntervals * settings.CheckpointIdleMs));
 
     private IReadOnlyList<ShardCheckpoint> TakeInFlight()
     {

@@ -4,10 +4,8 @@ using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Fetching;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Progress;
-using Analytics.Actors.Engine.Replays;
 using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Engine.Shards;
-using Analytics.Actors.Engine.Shards.Outages;
 
 namespace Analytics.Actors.Engine.Nodes;
 

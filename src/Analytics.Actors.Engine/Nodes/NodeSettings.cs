@@ -12,13 +12,13 @@ internal sealed record NodeSettings
     public required ShardSettings Shards { get; init; }
 
     /// <summary>The maximum interval between checkpoints of a shard that has changes which it may not defer.</summary>
-    public long CheckpointIntervalMs { get; init; } = 1_000;
+    public long CheckpointIdleMs { get; init; } = 1_000;
 
     /// <summary>How long a shard defers its changes while records keep arriving, if it <see cref="Engine.Shards.Shard.MayDefer"/>.</summary>
-    public long DeferralMaxMs { get; init; }
+    public long CheckpointDeferMs { get; init; }
 
     /// <summary>The pause between commits while results are waiting, unless the last commit wrote a lot of state. At most 100.</summary>
-    public long UrgentIntervalMs { get; init; } = 10;
+    public long CheckpointWaitingMs { get; init; } = 10;
 
     /// <summary>The lower bound to which that pause shrinks after a fast commit.</summary>
     public long UrgentIntervalMinMs { get; init; } = long.MaxValue;

@@ -10,7 +10,7 @@ internal static class NullStore
 {
     /// <summary>Returns settings that keep every station in memory, because a passivated station cannot be reloaded without a store.</summary>
     public static ShardSettings WithoutStore(this ShardSettings settings) =>
-        settings with { HasStore = false, StationsMax = int.MaxValue, PassivateAfterMs = long.MaxValue / 4 };
+        settings with { HasStore = false, Entities = int.MaxValue, PassivateAfterMs = long.MaxValue / 4 };
 
     /// <summary>Returns the store's response to an effect; null if the effect does not concern the store.</summary>
     public static NodeMessage? Respond(NodeEffect effect) => effect switch

@@ -1,7 +1,4 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Engine.Batches;
-using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Progress;
 using Analytics.Actors.Engine.Views;
 

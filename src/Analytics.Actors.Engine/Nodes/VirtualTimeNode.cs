@@ -77,7 +77,7 @@ internal abstract class VirtualTimeNode
         }.WithoutStore();
         // Outputs are committed at once, so that effects appear together with their cause.
         core = new NodeCore(
-            new NodeSettings { Shards = settings, CheckpointIntervalMs = skipsIdleWork ? Shard.SweepIntervalMs : 0, UrgentIntervalMs = 0 });
+            new NodeSettings { Shards = settings, CheckpointIdleMs = skipsIdleWork ? Shard.SweepIntervalMs : 0, CheckpointWaitingMs = 0 });
         reader = new RunBuilder(_ => settings);
         Handle(new ShardsAssigned(Enumerable.Range(0, shards).Select(shard => new ShardId(shard)).ToList()));
         Drain();

@@ -1,6 +1,5 @@
 using System.Text;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Engine.Routing;
 
 namespace Analytics.Actors.Engine.Outputs;
 

@@ -1,5 +1,3 @@
-using System.Buffers;
-using System.Text.Json;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Binary;

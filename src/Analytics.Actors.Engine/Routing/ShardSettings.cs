@@ -67,10 +67,10 @@ internal sealed record ShardSettings
     public bool CompressesOutputs { get; init; }
 
     /// <summary>The number of pending calls at which a shard applies backpressure.</summary>
-    public int CallsMax { get; init; } = 10_000;
+    public int CallsInFlight { get; init; } = 10_000;
 
     /// <summary>The estimated size of the inputs of pending calls at which a shard applies backpressure.</summary>
-    public long CallBytesMax { get; init; } = long.MaxValue;
+    public long CallBytes { get; init; } = long.MaxValue;
 
     /// <summary>
     /// Returns the number of running calls with which one shard keeps a module busy. If null, a shard reads a backlog until it reaches its limits.
@@ -117,7 +117,7 @@ internal sealed record ShardSettings
     /// The maximum number of stations that a shard keeps in memory. The least recently used stations are passivated, except those with
     /// pending calls.
     /// </summary>
-    public int StationsMax { get; init; } = 10_000;
+    public int Entities { get; init; } = 10_000;
 
     /// <summary>The idle time in milliseconds after which a station is passivated.</summary>
     public long PassivateAfterMs { get; init; } = 600_000;
@@ -130,8 +130,8 @@ internal sealed record ShardSettings
     /// <summary>
     /// The number of records, and their total bytes, that may wait for stations to load before the shard applies backpressure.
     /// </summary>
-    public int ArrivalsMax { get; init; } = 10_000;
-    public long ArrivalBytesMax { get; init; } = 16 * 1024 * 1024;
+    public int MailboxMessages { get; init; } = 10_000;
+    public long MailboxBytes { get; init; } = 16 * 1024 * 1024;
 
     /// <summary>
     /// True if the host reports log end offsets, periodically and on request. Shards then merge related topics by timestamp, and idle timers wait for

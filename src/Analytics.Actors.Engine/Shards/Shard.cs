@@ -269,7 +269,7 @@ internal sealed class Shard
     /// repeating a call, and no reader of the store needs them. Changed stations cannot be passivated, so they must not fill the cache.
     /// </summary>
     public bool MayDefer =>
-        MayDeferPositions && stations.ChangedCount < Math.Min(DeferredMax, settings.StationsMax) && AwaitedMs is null && !Calls.HasUnsavedProgress
+        MayDeferPositions && stations.ChangedCount < Math.Min(DeferredMax, settings.Entities) && AwaitedMs is null && !Calls.HasUnsavedProgress
         && !stations.HasChangedTimelines && !Batches.IsDirty && !Handlers.IsDirty && !Outputs.DeadLetters.IsDirty && !Suspensions.IsDirty;
 
     /// <summary>

@@ -67,7 +67,7 @@ internal sealed class ShardBacklog(
 
     // The highest utilization among the limits that all topics use in the same way.
     private double BufferShare =>
-        Count == 0 ? OutboxShare : Math.Max(OutboxShare, Math.Max(Count / (double)settings.ArrivalsMax, bytes / (double)settings.ArrivalBytesMax));
+        Count == 0 ? OutboxShare : Math.Max(OutboxShare, Math.Max(Count / (double)settings.MailboxMessages, bytes / (double)settings.MailboxBytes));
 
     private double OutboxShare =>
         (outputs.Outbox.OutputBytes + outputs.ForwardedBytes + outputs.DeadLetters.CallBytes + (calls.IsHolding ? 0 : handlers.Bytes))
@@ -133,7 +133,7 @@ internal sealed class ShardBacklog(
     // A shard that holds its calls never completes them. They must not keep it from reading its last records again after a takeover.
     private double CallShare(long count, long inputBytes)
     {
-        var share = calls.IsHolding ? 0 : Math.Max(count / (double)settings.CallsMax, inputBytes / (double)settings.CallBytesMax);
+        var share = calls.IsHolding ? 0 : Math.Max(count / (double)settings.CallsInFlight, inputBytes / (double)settings.CallBytes);
         return calls.Modules.Suspended.Count == 0 ? share : share / SuspendedCallsFactor;
     }
 }

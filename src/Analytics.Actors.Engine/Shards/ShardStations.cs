@@ -56,7 +56,7 @@ internal sealed class ShardStations : IShardTimers
         this.stationContext = stationContext;
         this.turn = turn;
         this.committed = committed;
-        Residents = new ResidentStations(settings.StationsMax, settings.PassivateAfterMs);
+        Residents = new ResidentStations(settings.Entities, settings.PassivateAfterMs);
         keepsAll = settings.Pipeline.Topics.Values.Any(
             topic => topic.Scope == TopicScope.Global && !settings.Pipeline.Plans.Of(topic.Name).IsEmpty);
         scan = new StationScan(committed == 0, keepsAll, settings.Pipeline);
@@ -369,7 +369,7 @@ internal sealed class ShardStations : IShardTimers
     /// <summary>Passivates stations if too many are in memory.</summary>
     public void EnforceLimit()
     {
-        if (Residents.Stations.Count > settings.StationsMax) Passivate(long.MinValue);
+        if (Residents.Stations.Count > settings.Entities) Passivate(long.MinValue);
     }
 
     private bool IsOutdated(EntityState row, long nowMs) =>

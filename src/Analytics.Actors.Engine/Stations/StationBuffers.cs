@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Engine.Outputs;
 

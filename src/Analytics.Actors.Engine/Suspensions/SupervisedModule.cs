@@ -1,10 +1,8 @@
-using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Engine.Shards.Outages;
-using Analytics.Actors.Engine.Stations;
 
 namespace Analytics.Actors.Engine.Suspensions;
 

@@ -1,7 +1,5 @@
-using Analytics.Actors.Core;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Engine.Batches;
-using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Shards;
 
 namespace Analytics.Actors.Engine.Views;

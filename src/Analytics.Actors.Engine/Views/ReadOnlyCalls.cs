@@ -1,8 +1,5 @@
-using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Engine.Batches;
-using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Stations;
 
 namespace Analytics.Actors.Engine.Views;

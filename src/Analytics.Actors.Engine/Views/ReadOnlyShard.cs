@@ -1,8 +1,6 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Windows;
-using Analytics.Actors.Engine.Batches;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Forecasts;
 using Analytics.Actors.Engine.Outputs;

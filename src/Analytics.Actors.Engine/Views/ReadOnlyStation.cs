@@ -1,9 +1,6 @@
-using Analytics.Actors.Core;
-using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Devices;
-using Analytics.Actors.Engine.Batches;
 using Analytics.Actors.Engine.Forecasts;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Stations;

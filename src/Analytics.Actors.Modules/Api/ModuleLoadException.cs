@@ -1,6 +1,4 @@
 using System.Text.Json.Serialization;
-using Analytics.Actors.Modules.Code;
-using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Modules.Workers.Output;
 
 namespace Analytics.Actors.Node.Modules;

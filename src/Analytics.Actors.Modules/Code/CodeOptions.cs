@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Configuration;
+using System.ComponentModel;
 using Analytics.Actors.Modules.Workers;
 
 namespace Analytics.Actors.Modules.Code;
@@ -14,17 +14,25 @@ internal sealed record CodeOptions
 
     public const string DefaultPython = "python3";
 
-    /// <summary>The folders that contain Python files, Python packages and assemblies. The first folder that contains a name takes precedence.</summary>
+    [Description(
+        "Folders with Python files, Python packages and assemblies, relative to this file. The first folder that has a name wins. The shipped modules are "
+        + "always available.")]
+    [DefaultValue(new[] { DefaultFolder })]
     public IReadOnlyList<string> Folders { get; init; } = [];
 
-    /// <summary>The allowed interpreters and virtual environment folders. The first entry is the default.</summary>
+    [Description(
+        "Python interpreters or virtual environment folders. A module that names none uses the first. If the program is installed with pip, `python3` is "
+        + "the interpreter of that environment.")]
     public IReadOnlyList<string> Pythons { get; init; } = [DefaultPython];
 
-    /// <summary>The environment variables that module settings may reference as <c>${NAME}</c>.</summary>
-    public IReadOnlyList<string> Variables { get; init; } = [];
-
-    /// <summary>True if the node accepts and runs the code that callers with the right <c>deploy</c> upload.</summary>
+    [Description("Accept and run the code that `modules deploy` uploads. Callers also need the right `deploy`.")]
     public bool Deploy { get; init; }
+
+    [Description(
+        "Environment variables that module settings may reference as `\"${NAME}\"`. Python workers inherit the node's credentials, such as `PGPASSWORD`, "
+        + "only if they are listed.")]
+    [DefaultValue(new string[0])]
+    public IReadOnlyList<string> Variables { get; init; } = [];
 
     /// <summary>Returns the limits of a pool in the same configuration, so that an offline command runs the code as a node does.</summary>
     public Func<string, WorkerLimits> WorkersOf { get; init; } = _ => new WorkerLimits(Environment.ProcessorCount, 1);

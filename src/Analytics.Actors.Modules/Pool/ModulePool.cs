@@ -3,7 +3,6 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Modules.Workers.Healing;
-using Analytics.Actors.Node.Modules;
 
 namespace Analytics.Actors.Modules.Pool;
 

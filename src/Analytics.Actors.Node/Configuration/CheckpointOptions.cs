@@ -1,53 +1,36 @@
+using System.ComponentModel;
+using System.ComponentModel.DataAnnotations;
 using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Node.Configuration.Declarations;
 
 namespace Analytics.Actors.Node.Configuration;
 
-/// <summary>
-/// Sets how often a shard writes a checkpoint. A shorter interval makes outputs visible sooner and costs more database transactions.
-/// </summary>
+/// <summary>The section <c>checkpoint</c>.</summary>
 internal sealed record CheckpointOptions
 {
-    /// <summary>The maximum time between two checkpoints of a shard that has changes which it may not defer.</summary>
-    public TimeSpan Idle { get; init; } = TimeSpan.FromSeconds(1);
+    [Description("The maximum interval between two checkpoints of a shard that has changed, in milliseconds. `deferMs` is the exception.")]
+    [Range(1, 60_000)]
+    public long IdleMs { get; init; } = 1_000;
 
-    /// <summary>How long a shard may defer a few changes that nothing waits for, while records keep arriving.</summary>
-    public TimeSpan Defer { get; init; } = TimeSpan.FromSeconds(30);
+    [Description(
+        "The interval while results wait for a checkpoint, in milliseconds. It drops to a fifth of this value when checkpoints are fast. It rises up to "
+        + "`idleMs` in a backlog or a burst, and if further records follow a checkpoint with more than 256 KB of windows and calls. A checkpoint also waits "
+        + "up to 100 ms for running calls of less than 1 ms.")]
+    [Range(1, 100)]
+    public long WaitingMs { get; init; } = 20;
 
-    /// <summary>
-    /// The maximum time between checkpoints while outputs wait for one, at most 100 ms. It does not apply if the last checkpoint wrote a
-    /// lot of state.
-    /// </summary>
-    public TimeSpan Waiting { get; init; } = TimeSpan.FromMilliseconds(20);
+    [Description(
+        "How long a shard may defer the checkpoint of fewer than 500 records that nothing waits for, in milliseconds. A shard defers only while records "
+        + "keep arriving. With 0, `idleMs` applies to all changes.")]
+    [Range(0, 60_000)]
+    public long DeferMs { get; init; } = 30_000;
 
     internal static CheckpointOptions Read(ConfigurationObject section)
     {
-        var idle = section.Find("idleMs")?.Integer(1, 60_000) ?? 1_000;
-        var waitingValue = section.Find("waitingMs");
-        var waiting = waitingValue?.Integer(1, 100) ?? Math.Min(20, idle);
-        if (waiting > idle) waitingValue!.Reject($"must not exceed \"checkpoint.idleMs\" ({idle})");
-        var defer = section.Find("deferMs")?.Integer(0, 60_000) ?? 30_000;
+        var options = section.Bind<CheckpointOptions>();
         section.Close();
-        return new CheckpointOptions
-        {
-            Idle = TimeSpan.FromMilliseconds(idle), Waiting = TimeSpan.FromMilliseconds(waiting), Defer = TimeSpan.FromMilliseconds(defer),
-        };
+        if (options.WaitingMs <= options.IdleMs) return options;
+        section.ValueOf(nameof(WaitingMs))?.Reject($"must not exceed \"checkpoint.idleMs\" ({options.IdleMs})");
+        return options with { WaitingMs = options.IdleMs };
     }
-
-    internal IEnumerable<(string Path, string Value)> Describe() =>
-    [
-        ("checkpoint.idleMs", NodeOptions.Text(Idle.TotalMilliseconds)),
-        ("checkpoint.waitingMs", NodeOptions.Text(Waiting.TotalMilliseconds)),
-        ("checkpoint.deferMs", NodeOptions.Text(Defer.TotalMilliseconds)),
-    ];
-}
-
-/// <summary>Sets how often the node commits source offsets to the Kafka consumer group.</summary>
-internal sealed record CommitOptions
-{
-    public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(5);
-
-    internal static CommitOptions Read(ConfigurationObject root) =>
-        new() { Interval = TimeSpan.FromSeconds(root.Find("commitIntervalSeconds")?.Number(0.1, 3_600) ?? 5) };
-
-    internal IEnumerable<(string Path, string Value)> Describe() => [("commitIntervalSeconds", NodeOptions.Text(Interval.TotalSeconds))];
 }

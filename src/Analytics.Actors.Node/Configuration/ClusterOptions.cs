@@ -1,39 +1,61 @@
+using System.ComponentModel;
+using System.ComponentModel.DataAnnotations;
 using System.Net;
 using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Node.Configuration.Declarations;
 
 namespace Analytics.Actors.Node.Configuration;
 
-/// <summary>The cluster membership settings of a node. All of them are optional, because nodes discover each other through the shared database.</summary>
-/// <param name="Host">The address that the node listens on and advertises to other nodes. If null, it is loopback with SQLite and the machine's own
-/// address otherwise.</param>
-/// <param name="Port">The preferred port. If it is in use, the node takes any free port.</param>
-/// <param name="Seeds">Additional seed nodes to contact when joining.</param>
-/// <param name="Certificate">The PEM file of the certificate that the node presents. If null, each process generates its own.</param>
-/// <param name="Key">The PEM file of the certificate's private key.</param>
-internal sealed record ClusterOptions(string? Host, int Port, IReadOnlyList<DnsEndPoint> Seeds, string? Certificate, string? Key)
-{
-    private const int DefaultPort = 8002;
+/// <summary>A list in the file. An override can also be one text with commas.</summary>
+internal union ListOrText(string[], string);
 
-    public static readonly ClusterOptions Default = new(null, DefaultPort, [], null, null);
+/// <summary>The section <c>cluster</c>. All settings are optional, because nodes discover each other through the shared database.</summary>
+internal sealed record ClusterOptions
+{
+    public static readonly ClusterOptions Default = new();
+
+    [Description(
+        "The address on which the node listens for cluster traffic, and which it advertises. The default is loopback with SQLite, and the address of the "
+        + "machine with PostgreSQL.")]
+    [Text("an address of this machine that the other nodes can reach", 253)]
+    public string? Host { get; init; }
+
+    [Description("The preferred port for cluster traffic. If it is in use, the node takes any free port.")]
+    [Range(0, 65_535)]
+    public int Port { get; init; } = 8002;
+
+    [Description("Additional seed nodes, each as `HOST:PORT`.")]
+    [Written(typeof(ListOrText))]
+    public IReadOnlyList<DnsEndPoint> Seeds { get; init; } = [];
+
+    [Description("The PEM file of the certificate for cluster traffic. By default, each process generates its own.")]
+    [Text("the PEM file of the certificate that the node presents to other nodes", TextAttribute.PathLengthMax)]
+    public string? Certificate { get; init; }
+
+    [Description("The PEM file of that certificate's private key.")]
+    [Text("the PEM file of the certificate's private key", TextAttribute.PathLengthMax)]
+    public string? Key { get; init; }
+
+    [Description("A token that all nodes share for HTTP requests to each other.")]
+    [Written(typeof(string)), OrFile("A file that contains the token, as an alternative to `token`.")]
+    public SecretText? Token { get; init; }
+
+    [Description("The PEM file of the CA of the other nodes' API certificates. By default, the node uses the CAs that the system trusts.")]
+    [Text("the path of a PEM file", TextAttribute.PathLengthMax)]
+    public string? Ca { get; init; }
 
     internal static ClusterOptions Read(ConfigurationObject section)
     {
-        var certificate = section.Find("certificate")?.Text("the PEM file of the certificate that the node presents to other nodes", lengthMax: 4096);
-        var key = section.Find("key")?.Text("the PEM file of the certificate's private key", lengthMax: 4096);
-        if (certificate is not null && key is null) section.ReportMissing("key", "must be the PEM file of the certificate's private key");
-        if (certificate is null && key is not null) section.ReportMissing("certificate", "must be the PEM file of the certificate that matches \"key\"");
-        return new ClusterOptions(
-            section.Find("host")?.Text("an address of this machine that the other nodes can reach", lengthMax: 253),
-            (int)(section.Find("port")?.Integer(0, 65_535) ?? DefaultPort), ReadSeeds(section.Find("seeds")), certificate, key);
-    }
-
-    internal IEnumerable<(string Path, string Value)> Describe()
-    {
-        if (Host is not null) yield return ("cluster.host", Host);
-        yield return ("cluster.port", NodeOptions.Text(Port));
-        if (Seeds.Count > 0) yield return ("cluster.seeds", string.Join(',', Seeds.Select(seed => $"{seed.Host}:{seed.Port}")));
-        if (Certificate is not null) yield return ("cluster.certificate", Certificate);
-        if (Key is not null) yield return ("cluster.key", Key);
+        var options = section.Bind<ClusterOptions>() with
+        {
+            Seeds = ReadSeeds(section.ValueOf(nameof(Seeds))),
+            Token = AccessToken.ReadSecret(section) is { } token ? new SecretText(token) : null,
+        };
+        if (options is { Certificate: not null, Key: null }) section.ReportMissing("key", "must be the PEM file of the certificate's private key");
+        if (options is { Certificate: null, Key: not null })
+            section.ReportMissing("certificate", "must be the PEM file of the certificate that matches \"key\"");
+        section.Close();
+        return options;
     }
 
     private static IReadOnlyList<DnsEndPoint> ReadSeeds(ConfigurationValue? value)

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Modules.Code;
+using Analytics.Actors.Node.Configuration.Declarations;
 
 namespace Analytics.Actors.Node.Configuration;
 
@@ -10,18 +11,18 @@ internal static class CodeSection
     /// <param name="outside">The base directory of relative paths in overrides. Empty means the current directory.</param>
     internal static CodeOptions Read(ConfigurationObject section, string directory, string outside = "")
     {
-        var defaults = new CodeOptions();
-        var options = new CodeOptions
+        var defaults = section.Bind<CodeOptions>();
+        var options = defaults with
         {
-            Folders = Texts(section, "folders", "folder") is { } folders
+            Folders = Texts(section, nameof(defaults.Folders), "folder") is { } folders
                 ? [.. folders.Select(folder => Under(folder.Text, folder.IsOutside))]
                 : [Under(CodeOptions.DefaultFolder, false)],
             // A name without a slash is looked up on the PATH.
-            Pythons = Texts(section, "pythons", "interpreter") is { } pythons
+            Pythons = Texts(section, nameof(defaults.Pythons), "interpreter") is { } pythons
                 ? [.. pythons.Select(python => python.Text.Contains('/', StringComparison.Ordinal) ? Under(python.Text, python.IsOutside) : python.Text)]
                 : defaults.Pythons,
-            Variables = Texts(section, "variables", "name") is { } variables ? [.. variables.Select(variable => variable.Text)] : defaults.Variables,
-            Deploy = section.Find("deploy")?.Flag() ?? false,
+            Variables = Texts(section, nameof(defaults.Variables), "name") is { } variables
+                ? [.. variables.Select(variable => variable.Text)] : defaults.Variables,
         };
         section.Close();
         return options;
@@ -29,16 +30,10 @@ internal static class CodeSection
         string Under(string path, bool isOutside) => Path.GetFullPath(Path.Combine(isOutside ? outside : directory, path));
     }
 
-    internal static IEnumerable<(string Path, string Value)> Describe(this CodeOptions code) =>
-    [
-        ("code.folders", string.Join(',', code.Folders)), ("code.pythons", string.Join(',', code.Pythons)), ("code.variables", string.Join(',', code.Variables)),
-        ("code.deploy", code.Deploy ? "true" : "false"),
-    ];
-
     // The file has a list. An override has a list or a comma-separated string.
-    private static List<(string Text, bool IsOutside)>? Texts(ConfigurationObject section, string key, string what)
+    private static List<(string Text, bool IsOutside)>? Texts(ConfigurationObject section, string setting, string what)
     {
-        if (section.Find(key) is not { } value) return null;
+        if (section.ValueOf(setting) is not { } value) return null;
         var isOutside = value.Override is not null;
         if (isOutside && !value.IsList && value.TryString(out var text))
             return [.. text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(part => (part, true))];

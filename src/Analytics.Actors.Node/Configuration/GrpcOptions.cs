@@ -1,29 +1,49 @@
+using System.ComponentModel;
+using System.ComponentModel.DataAnnotations;
 using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Node.Configuration.Declarations;
 
 namespace Analytics.Actors.Node.Configuration;
 
-/// <summary>The gRPC listener settings of a node.</summary>
-/// <param name="Endpoint">The address to listen on, or null if gRPC is disabled.</param>
-/// <param name="IsPortGiven">Whether the port was configured explicitly. If an explicit port is in use, the node fails to start. If the default port
-/// is in use, the node runs without gRPC.</param>
-/// <param name="CallsAtOnce">The maximum number of concurrent module calls for gRPC clients.</param>
-internal sealed record GrpcOptions(EndpointOptions? Endpoint, bool IsPortGiven, int CallsAtOnce)
+/// <summary>The section <c>grpc</c>.</summary>
+internal sealed record GrpcOptions
 {
-    public static readonly GrpcOptions None = new(null, false, DefaultCalls);
+    public static readonly GrpcOptions None = new() { Enabled = false };
 
-    private const int DefaultPort = 50051, DefaultCalls = 64;
+    private const int DefaultPort = 50051;
 
-    /// <param name="http">The API endpoint. If it uses any free port, so does gRPC by default.</param>
-    internal static GrpcOptions Read(ConfigurationObject section, EndpointOptions http)
+    [Description("Whether gRPC is served.")]
+    public bool Enabled { get; init; } = true;
+
+    [Description("The IP address on which gRPC listens, or `localhost`.")]
+    [Text(EndpointOptions.HostForm)]
+    public string Host { get; init; } = EndpointOptions.Loopback;
+
+    [Description(
+        "The port, 50051 by default. 0 selects any free port, which is the default if `http.port` is 0. If this key is omitted and port 50051 is in use, "
+        + "the node runs without gRPC.")]
+    [Range(0, 65_535)]
+    public int? Port { get; init; }
+
+    [Description("Use any free port if the port is in use.")]
+    public bool OrAnyPort { get; init; }
+
+    [Description("The maximum number of concurrent module calls for gRPC requests. Further requests wait.")]
+    [Range(1, 10_000)]
+    public int CallsAtOnce { get; init; } = 64;
+
+    /// <summary>If a configured port is in use, the node fails to start. If the default port is in use, the node runs without gRPC.</summary>
+    public bool IsPortGiven { get; init; }
+
+    /// <summary>The address to listen on, or null if gRPC is disabled.</summary>
+    public EndpointOptions? Endpoint => Enabled ? new(Host, Port ?? DefaultPort, OrAnyPort) : null;
+
+    /// <param name="http">If the API uses any free port, so does gRPC by default.</param>
+    internal static GrpcOptions Read(ConfigurationObject section, HttpOptions http)
     {
-        var isEnabled = section.Find("enabled")?.Flag() ?? true;
-        var isPortGiven = section.Has("port");
-        var endpoint = EndpointOptions.Read(section, http.Port == 0 ? 0 : DefaultPort);
-        var calls = (int)(section.Find("callsAtOnce")?.Integer(1, 10_000) ?? DefaultCalls);
+        var options = section.Bind<GrpcOptions>();
+        new EndpointOptions(options.Host, DefaultPort).CheckHost(section);
         section.Close();
-        return new GrpcOptions(isEnabled ? endpoint : null, isPortGiven, calls);
+        return options with { IsPortGiven = options.Port is not null, Port = options.Port ?? (http.Port == 0 ? 0 : DefaultPort) };
     }
-
-    internal IEnumerable<(string Path, string Value)> Describe() =>
-        Endpoint is null ? [("grpc.enabled", "false")] : [.. Endpoint.Describe("grpc"), ("grpc.callsAtOnce", NodeOptions.Text(CallsAtOnce))];
 }

@@ -1,82 +1,71 @@
+using System.ComponentModel;
 using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Node.Configuration.Declarations;
 
 namespace Analytics.Actors.Node.Configuration;
 
-/// <summary>The <c>http.jwt</c> section: which JWTs of an identity provider the API accepts, and which claims grant access.</summary>
-/// <param name="Issuer">The required value of <c>iss</c>.</param>
-/// <param name="Audience">A value that <c>aud</c> must contain.</param>
-/// <param name="Key">The verification key in a format that <see cref="JwtKey"/> reads. If null, the keys come from <paramref name="Jwks"/>.</param>
-/// <param name="Jwks">The URL or file of the issuer's key set.</param>
-/// <param name="Claims">The claims that are searched for access rights.</param>
-/// <param name="ReadValue">The claim value that grants read access.</param>
-/// <param name="AdminValue">The claim value that grants administrative access, which includes read access.</param>
-internal sealed record JwtOptions(
-    string Issuer, string Audience, SecretText? Key, string? Jwks, IReadOnlyList<string> Claims, string ReadValue, string AdminValue)
+/// <summary>The section <c>http.jwt</c>: which JWTs of an identity provider the API accepts, and which claims grant access.</summary>
+internal sealed record JwtOptions
 {
-    /// <summary>The usual claim names for rights: that of RFC 8693, that of Entra ID, and that of role-based providers.</summary>
-    public static readonly IReadOnlyList<string> DefaultClaims = ["scope", "scp", "roles"];
+    // The usual claim names for rights: that of RFC 8693, that of Entra ID, and that of role-based providers.
+    private static readonly IReadOnlyList<string> DefaultClaims = ["scope", "scp", "roles"];
 
-    public const string DefaultRead = "analytics:read";
-    public const string DefaultAdmin = "analytics:steer";
-    public const string DefaultDeploy = "analytics:deploy";
+    [Description("The required value of the claim `iss`.")]
+    [Text("the issuer of the tokens (the \"iss\" claim)", 1024)]
+    public required string Issuer { get; init; }
 
-    private static readonly string[] Keys = ["issuer", "audience", "key", "keyFile", "jwks", "claim", "read", "steer", "deploy"];
+    [Description("A value that the claim `aud` must contain.")]
+    [Text("the audience of the tokens (the \"aud\" claim)", 1024)]
+    public required string Audience { get; init; }
 
-    /// <summary>The claim value that grants the right to deploy code, or null if no value does.</summary>
-    public string? DeployValue { get; init; }
+    [Description("The URL or file of the issuer's key set. A URL must use HTTPS, except on loopback.")]
+    public string? Jwks { get; init; }
+
+    /// <summary>In a format that <see cref="JwtKey"/> reads.</summary>
+    [Description("A single verification key.")]
+    [Written(typeof(string)), OrFile("A file that contains the verification key.")]
+    public SecretText? Key { get; init; }
+
+    [Description("The claim that grants access. By default, `scope`, `scp` and `roles` are searched.")]
+    [Text("the name of the claim that grants rights")]
+    public string? Claim { get; init; }
+
+    [Description("The claim value that grants read access.")]
+    [Text("a claim value")]
+    public string Read { get; init; } = "analytics:read";
+
+    [Description("The claim value that grants write access.")]
+    [Text("a claim value")]
+    public string Steer { get; init; } = "analytics:steer";
+
+    /// <summary>Null if no value grants this right.</summary>
+    [Description("The claim value that also grants the upload of code.")]
+    [Text("a claim value")]
+    public string? Deploy { get; init; } = "analytics:deploy";
+
+    /// <summary>The claims that are searched for access rights.</summary>
+    public IReadOnlyList<string> Claims => Claim is null ? DefaultClaims : [Claim];
 
     /// <summary>Returns whether the JWKS location is a URL instead of a file path.</summary>
     public static bool IsAddress(string jwks) =>
         jwks.StartsWith("https://", StringComparison.OrdinalIgnoreCase) || jwks.StartsWith("http://", StringComparison.OrdinalIgnoreCase);
 
-    internal static JwtOptions? Read(ConfigurationObject http)
+    internal static JwtOptions ReadFrom(ConfigurationObject section)
     {
-        var section = http.Section("jwt");
-        var isConfigured = http.Has("jwt") || Keys.Any(section.Has);
-        if (!isConfigured) return null;
-        var issuer = Required(section, "issuer", "the issuer of the tokens (the \"iss\" claim)");
-        var audience = Required(section, "audience", "the audience of the tokens (the \"aud\" claim)");
-        var key = ReadKey(section);
-        var jwks = ReadJwks(section.Find("jwks"));
+        var options = section.Bind<JwtOptions>() with { Key = ReadKey(section), Jwks = ReadJwks(section.ValueOf(nameof(Jwks))) };
         if (!section.Has("key") && !section.Has("keyFile") && !section.Has("jwks"))
             section.ReportMissing("jwks", "must be the URL or file path of the issuer's JWKS, or set \"keyFile\" to a file that contains one key");
-        var claim = section.Find("claim")?.Text("the name of the claim that grants rights");
-        var read = Value(section, "read") ?? DefaultRead;
-        var admin = Value(section, "steer") ?? DefaultAdmin;
-        section.Forbid("steer", read == admin, "must differ from \"read\"");
-        var deploy = Value(section, "deploy") ?? DefaultDeploy;
-        // An existing configuration may use the default value for a lower right, which must not gain this one.
-        var isTaken = deploy == read || deploy == admin;
+
+        // A claim may contain several space-separated values.
+        foreach (var (name, text) in new[] { (nameof(Read), options.Read), (nameof(Steer), options.Steer), (nameof(Deploy), options.Deploy!) })
+            section.Forbid(Settings.KeyOf(name), text.Any(char.IsWhiteSpace), "must be a single value without whitespace");
+        section.Forbid("steer", options.Read == options.Steer, "must differ from \"read\"");
+
+        // A configuration may use the default value for a lower right, which must not gain this one.
+        var isTaken = options.Deploy == options.Read || options.Deploy == options.Steer;
         section.Forbid("deploy", isTaken, "must differ from \"read\" and \"steer\"");
         section.Close();
-        return issuer is null || audience is null || (key is null && jwks is null)
-            ? null
-            : new JwtOptions(issuer, audience, key, jwks, claim is null ? DefaultClaims : [claim], read, admin) { DeployValue = isTaken ? null : deploy };
-    }
-
-    internal IEnumerable<(string Path, string Value)> Describe() =>
-    [
-        ("http.jwt.issuer", Issuer), ("http.jwt.audience", Audience),
-        Key is null ? ("http.jwt.jwks", Jwks ?? "") : ("http.jwt.key", Secrets.Masked),
-        ("http.jwt.claim", string.Join(" or ", Claims)), ("http.jwt.read", ReadValue), ("http.jwt.steer", AdminValue),
-        ("http.jwt.deploy", DeployValue ?? ""),
-    ];
-
-    private static string? Required(ConfigurationObject section, string key, string what)
-    {
-        if (section.Find(key) is { } value) return value.Text(what, lengthMax: 1024);
-        section.ReportMissing(key, $"must be {what}");
-        return null;
-    }
-
-    // A claim may contain several space-separated values.
-    private static string? Value(ConfigurationObject section, string key)
-    {
-        var value = section.Find(key);
-        if (value?.Text("a claim value") is not { } text) return null;
-        if (!text.Any(char.IsWhiteSpace)) return text;
-        value.Reject("must be a single value without whitespace");
-        return null;
+        return isTaken ? options with { Deploy = null } : options;
     }
 
     private static SecretText? ReadKey(ConfigurationObject section)

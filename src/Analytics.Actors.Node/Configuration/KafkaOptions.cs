@@ -1,63 +1,82 @@
+using System.ComponentModel;
 using System.Globalization;
 using System.Text.Json;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Kafka.Authentication;
+using Analytics.Actors.Node.Configuration.Declarations;
 
 namespace Analytics.Actors.Node.Configuration;
 
-/// <summary>The Kafka connection settings of a node. librdkafka options are passed through unchanged under their own names.</summary>
+/// <summary>The value of a client's option in the file.</summary>
+internal union OptionValue(string, double, bool);
+
+/// <summary>The section <c>kafka.token</c>.</summary>
+internal sealed record TokenOptions
+{
+    [Description("A program that prints a token, and its arguments.")]
+    public IReadOnlyList<string> Command { get; init; } = [];
+
+    [Description("A file that contains the token.")]
+    [Text("the path of a file that contains the token", TextAttribute.PathLengthMax)]
+    public string? File { get; init; }
+}
+
+/// <summary>The section <c>kafka</c>. librdkafka options are passed through unchanged under their own names.</summary>
 internal sealed record KafkaOptions
 {
-    /// <summary>The bootstrap brokers as a comma-separated list of host:port.</summary>
+    [Description("The bootstrap brokers as a comma-separated list of `host:port`. Set this key or `KAFKA_BOOTSTRAP_SERVERS`.")]
     public required string BootstrapServers { get; init; }
+
+    [Description(
+        "Produce outputs in Kafka transactions, so that a `read_committed` consumer reads each of them once. The embedded broker does not support it.")]
+    public bool ExactlyOnce { get; init; }
+
+    [Description("librdkafka options for all clients, such as TLS, SASL and `client.id`.")]
+    [Written(typeof(Dictionary<string, OptionValue>))]
+    public IReadOnlyDictionary<string, string> Common { get; init; } = new Dictionary<string, string>();
+
+    [Description(
+        "librdkafka options for consumers. `fetch.wait.max.ms` defaults to 500, to 10 in a backlog, and to 5 for the embedded broker, which always waits "
+        + "that long.")]
+    [Written(typeof(Dictionary<string, OptionValue>))]
+    public IReadOnlyDictionary<string, string> Consumer { get; init; } = new Dictionary<string, string>();
+
+    [Description("librdkafka options for producers. `linger.ms` defaults to 1, because a checkpoint releases its outputs together.")]
+    [Written(typeof(Dictionary<string, OptionValue>))]
+    public IReadOnlyDictionary<string, string> Producer { get; init; } = new Dictionary<string, string>();
+
+    [Description(
+        "The schema registry for Avro and JSON Schema records. Use the option names of Confluent's client without the prefix `schema.registry.`, such as "
+        + "`url` and `basic.auth.user.info`.")]
+    [Written(typeof(Dictionary<string, OptionValue>))]
+    public IReadOnlyDictionary<string, string> SchemaRegistry { get; init; } = new Dictionary<string, string>();
+
+    [Description(
+        "The source of SASL OAUTHBEARER tokens, for example for Amazon MSK with IAM. Set exactly one key. It requires a SASL `security.protocol` in "
+        + "`common`.")]
+    [Written(typeof(TokenOptions))]
+    public TokenSource? Token { get; init; }
 
     /// <summary>The hosts of the bootstrap brokers.</summary>
     public IEnumerable<string> Hosts => BootstrapServers.Split(',').Select(broker => broker[..broker.LastIndexOf(':')].Trim('[', ']'));
 
-    /// <summary>True if outputs are produced in transactions, so that a read_committed consumer reads each of them once.</summary>
-    public bool ExactlyOnce { get; init; }
-
-    /// <summary>The options that apply to every client, such as TLS and SASL.</summary>
-    public IReadOnlyDictionary<string, string> Common { get; init; } = new Dictionary<string, string>();
-    public IReadOnlyDictionary<string, string> Consumer { get; init; } = new Dictionary<string, string>();
-    public IReadOnlyDictionary<string, string> Producer { get; init; } = new Dictionary<string, string>();
-
-    /// <summary>The options of Confluent's schema registry client, without the prefix <c>schema.registry.</c>. Empty if there is no registry.</summary>
-    public IReadOnlyDictionary<string, string> SchemaRegistry { get; init; } = new Dictionary<string, string>();
-
-    /// <summary>Where SASL OAUTHBEARER tokens come from; null if the options above are sufficient.</summary>
-    public TokenSource? Token { get; init; }
-
     internal static KafkaOptions Read(ConfigurationObject section)
     {
-        var bootstrapServers = section.Find("bootstrapServers");
-        if (bootstrapServers is null)
+        var brokers = section.ValueOf(nameof(BootstrapServers));
+        if (brokers is null)
             section.ReportMissing("bootstrapServers", $"must be {BrokersForm}{(section.UsesEnvironment ? " (or set KAFKA_BOOTSTRAP_SERVERS)" : "")}");
-        var options = new KafkaOptions
+        var options = section.Bind<KafkaOptions>() with
         {
-            BootstrapServers = bootstrapServers is null ? "" : ReadBrokers(bootstrapServers),
-            ExactlyOnce = section.Find("exactlyOnce")?.Flag() ?? false,
-            Common = ReadOptions(section.Section("common"), KafkaOptionRules.Check),
-            Consumer = ReadOptions(section.Section("consumer"), KafkaOptionRules.Check),
-            Producer = ReadOptions(section.Section("producer"), KafkaOptionRules.Check),
-            SchemaRegistry = ReadOptions(section.Section("schemaRegistry"), RegistryRules.Check),
+            BootstrapServers = brokers is null ? "" : ReadBrokers(brokers),
+            Common = ReadOptions(section.SectionOf(nameof(Common)), KafkaOptionRules.Check),
+            Consumer = ReadOptions(section.SectionOf(nameof(Consumer)), KafkaOptionRules.Check),
+            Producer = ReadOptions(section.SectionOf(nameof(Producer)), KafkaOptionRules.Check),
+            SchemaRegistry = ReadOptions(section.SectionOf(nameof(SchemaRegistry)), RegistryRules.Check),
         };
-        if (section.Find("token") is { } token) options = options with { Token = ReadToken(token, options.Common) };
+        if (section.ValueOf(nameof(Token)) is { } token) options = options with { Token = ReadToken(token, options.Common) };
         section.Close();
         return options;
     }
-
-    internal IEnumerable<(string Path, string Value)> Describe() =>
-    [
-        ("kafka.bootstrapServers", BootstrapServers),
-        ("kafka.exactlyOnce", ExactlyOnce ? "true" : "false"),
-        .. Common.Select(option => ($"kafka.common.{option.Key}", option.Value)),
-        .. Consumer.Select(option => ($"kafka.consumer.{option.Key}", option.Value)),
-        .. Producer.Select(option => ($"kafka.producer.{option.Key}", option.Value)),
-        .. SchemaRegistry.Select(option => ($"kafka.schemaRegistry.{option.Key}", option.Value)),
-        // The arguments may contain secrets.
-        .. Token is null ? [] : new[] { Token.File is null ? ("kafka.token.command", Token.Command[0]) : ("kafka.token.file", Token.File) },
-    ];
 
     private const string BrokersForm = "a comma-separated list of brokers in the form host:port";
 
@@ -65,8 +84,9 @@ internal sealed record KafkaOptions
     {
         const string CommandForm = "a list with the program and its arguments";
         if (value.Section() is not { } section) return null;
-        var file = section.Find("file")?.Text("the path of a file that contains the token", lengthMax: 4096);
-        var command = section.Find("command")?.List(CommandForm)?.Select(word => word.Text(CommandForm, lengthMax: 4096) ?? "").ToList();
+        var file = section.Bind<TokenOptions>().File;
+        var command = section.ValueOf(nameof(TokenOptions.Command))?.List(CommandForm)
+            ?.Select(word => word.Text(CommandForm, lengthMax: 4096) ?? "").ToList();
         if (section.Has("file") == section.Has("command") || command is [])
             section.ReportMissing("command", $"must be {CommandForm}. Set exactly one of \"command\" and \"file\"");
         section.Close();

@@ -1,69 +1,57 @@
+using System.ComponentModel;
+using System.ComponentModel.DataAnnotations;
 using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Node.Configuration.Declarations;
 
 namespace Analytics.Actors.Node.Configuration;
 
-/// <summary>The memory limits of a node. Reaching a limit pauses consumption (backpressure), so no queue grows without bound.</summary>
+/// <summary>The section <c>limits</c>. The engine's settings have the same names.</summary>
 internal sealed record LimitOptions
 {
-    /// <summary>The maximum number of records per shard that wait for stations to be loaded from the database.</summary>
+    [Description("The number of records per shard that may wait while their stations are loaded from the database.")]
+    [Range(1, 10_000_000)]
     public int MailboxMessages { get; init; } = 10_000;
 
-    /// <summary>Bytes waiting in the mailboxes of all executors together, and in one shard for stations to be read.</summary>
+    [Description("The bytes that may wait for the executors of the node, and in each shard for its stations. It is at least `maxRecordBytes`.")]
+    [Range(1, 1L << 40)]
     public long MailboxBytes { get; init; } = 16L * 1024 * 1024;
 
-    /// <summary>The maximum number of in-flight module calls per shard.</summary>
+    [Description(
+        "The number of unfinished module calls per shard. A record that waits for its stations to be loaded counts as one call per station. One group of "
+        + "related topics uses about 85% of the limit at most. While a module is suspended, this limit and `limits.callBytes` are 20% higher.")]
+    [Range(1, 1_000_000)]
     public int CallsInFlight { get; init; } = 10_000;
 
-    /// <summary>The maximum size of the inputs of those calls per shard.</summary>
+    [Description(
+        "The estimated size, in bytes of JSON, of the inputs of a shard's unfinished module calls. Raise it if a vectorized module with large inputs gets "
+        + "too few stations per call.")]
+    [Range(1, 1L << 40)]
     public long CallBytes { get; init; } = 4L * 1024 * 1024;
 
-    /// <summary>The kilobytes that a Kafka consumer may prefetch (librdkafka's queued.max.messages.kbytes).</summary>
+    [Description("The kilobytes that a Kafka consumer prefetches.")]
+    [Range(1, 2_097_151)]
     public int QueuedMaxMessagesKbytes { get; init; } = 65_536;
 
-    /// <summary>The maximum number of stations that a shard keeps in memory. The others remain in the database.</summary>
+    [Description(
+        "The number of stations that each shard keeps in memory. Other stations are loaded from the database on demand. Stations with pending calls stay in "
+        + "memory.")]
+    [Range(1, 100_000_000)]
     public int Entities { get; init; } = 10_000;
 
-    /// <summary>The idle time after which a station is evicted from memory.</summary>
-    public TimeSpan PassivateAfter { get; init; } = TimeSpan.FromMinutes(10);
+    [Description("A station is removed from memory after it has been idle for this many seconds.")]
+    [Range(1, 31_536_000)]
+    public long PassivateAfterSeconds { get; init; } = 600;
 
-    /// <summary>Whether a managed heap of 512 MB or more is collapsed into huge pages, on systems that leave this to the process.</summary>
+    [Description("Use 2 MB pages for a managed heap of 512 MB or more, if Linux lets the process request them (madvise).")]
     public bool HugePages { get; init; } = true;
 
     internal static LimitOptions Read(ConfigurationObject section, int recordBytesMax)
     {
-        var defaults = new LimitOptions();
-        var mailboxBytes = section.Find("mailboxBytes");
-        var options = new LimitOptions
-        {
-            MailboxMessages = (int)(section.Find("mailboxMessages")?.Integer(1, 10_000_000) ?? defaults.MailboxMessages),
-            MailboxBytes = mailboxBytes?.Integer(1, 1L << 40) ?? Math.Max(defaults.MailboxBytes, recordBytesMax),
-            CallsInFlight = (int)(section.Find("callsInFlight")?.Integer(1, 1_000_000) ?? defaults.CallsInFlight),
-            CallBytes = section.Find("callBytes")?.Integer(1, 1L << 40) ?? defaults.CallBytes,
-            QueuedMaxMessagesKbytes = (int)(section.Find("queuedMaxMessagesKbytes")?.Integer(1, 2_097_151) ?? defaults.QueuedMaxMessagesKbytes),
-            Entities = (int)(section.Find("entities")?.Integer(1, 100_000_000) ?? defaults.Entities),
-            PassivateAfter = section.Find("passivateAfterSeconds")?.Integer(1, 31_536_000) is { } seconds
-                ? TimeSpan.FromSeconds(seconds)
-                : defaults.PassivateAfter,
-            HugePages = section.Find("hugePages")?.Flag() ?? defaults.HugePages,
-        };
-        if (options.MailboxBytes < recordBytesMax)
-        {
-            mailboxBytes!.Reject($"must be at least \"maxRecordBytes\" ({recordBytesMax}), so that the largest record fits into a mailbox");
-        }
-
+        var options = section.Bind<LimitOptions>();
         section.Close();
-        return options;
+        if (options.MailboxBytes >= recordBytesMax) return options;
+        section.ValueOf(nameof(MailboxBytes))?.Reject(
+            $"must be at least \"maxRecordBytes\" ({recordBytesMax}), so that the largest record fits into a mailbox");
+        return options with { MailboxBytes = recordBytesMax };
     }
-
-    internal IEnumerable<(string Path, string Value)> Describe() =>
-    [
-        ("limits.mailboxMessages", NodeOptions.Text(MailboxMessages)),
-        ("limits.mailboxBytes", NodeOptions.Text(MailboxBytes)),
-        ("limits.callsInFlight", NodeOptions.Text(CallsInFlight)),
-        ("limits.callBytes", NodeOptions.Text(CallBytes)),
-        ("limits.queuedMaxMessagesKbytes", NodeOptions.Text(QueuedMaxMessagesKbytes)),
-        ("limits.entities", NodeOptions.Text(Entities)),
-        ("limits.passivateAfterSeconds", NodeOptions.Text((long)PassivateAfter.TotalSeconds)),
-        ("limits.hugePages", HugePages ? "true" : "false"),
-    ];
 }

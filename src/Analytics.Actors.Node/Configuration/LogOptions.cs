@@ -1,4 +1,7 @@
+using System.ComponentModel;
+using System.ComponentModel.DataAnnotations;
 using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Node.Configuration.Declarations;
 using Microsoft.Extensions.Logging;
 
 namespace Analytics.Actors.Node.Configuration;
@@ -15,16 +18,23 @@ internal enum LogFormat
 /// <summary>The logging settings of a node: level, format and log file.</summary>
 internal sealed record LogOptions
 {
+    [Description("`TRACE`, `DEBUG`, `INFO`, `WARNING`, `ERROR`, `CRITICAL` or `NONE`, in any letter case. `Information`, `WARN` and `FATAL` are accepted too.")]
+    [Written(typeof(string), Examples = ["DEBUG", "INFO", "WARNING", "ERROR"]), DefaultValue("INFO")]
     public LogLevel Level { get; init; } = LogLevel.Information;
 
-    /// <summary>The file that receives the log in addition to the console, or null for none.</summary>
-    public string? File { get; init; }
+    [Description("The console format. `auto` is text in a terminal and JSON Lines otherwise.")]
     public LogFormat Format { get; init; }
 
-    /// <summary>The size in bytes at which the log file is rotated.</summary>
+    [Description("A log file in addition to the console. Its format is always JSON Lines.")]
+    [Text("the path of a log file", TextAttribute.PathLengthMax)]
+    public string? File { get; init; }
+
+    [Description("The size in bytes at which the log file is rotated.")]
+    [Range(1_024, 1L << 40)]
     public long FileBytesMax { get; init; } = 10L * 1024 * 1024;
 
-    /// <summary>The number of log files to keep, including the current one.</summary>
+    [Description("The number of log files to keep, including the current one.")]
+    [Range(1, 10_000)]
     public int FilesKept { get; init; } = 5;
 
     // The level names of Python and .NET. They are case-insensitive.
@@ -44,27 +54,10 @@ internal sealed record LogOptions
 
     internal static LogOptions Read(ConfigurationObject section)
     {
-        var defaults = new LogOptions();
-        var options = new LogOptions
-        {
-            Level = ReadLevel(section.Find("level")),
-            File = section.Find("file")?.Text("the path of a log file", lengthMax: 4096),
-            Format = section.Find("format")?.Choice(("auto", LogFormat.Auto), ("json", LogFormat.Json), ("text", LogFormat.Text)) ?? defaults.Format,
-            FileBytesMax = section.Find("fileBytesMax")?.Integer(1_024, 1L << 40) ?? defaults.FileBytesMax,
-            FilesKept = (int)(section.Find("filesKept")?.Integer(1, 10_000) ?? defaults.FilesKept),
-        };
+        var options = section.Bind<LogOptions>() with { Level = ReadLevel(section.ValueOf(nameof(Level))) };
         section.Close();
         return options;
     }
-
-    internal IEnumerable<(string Path, string Value)> Describe() =>
-    [
-        ("log.level", Level.ToString()),
-        ("log.file", File ?? ""),
-        ("log.format", Format.ToString().ToLowerInvariant()),
-        ("log.fileBytesMax", NodeOptions.Text(FileBytesMax)),
-        ("log.filesKept", NodeOptions.Text(FilesKept)),
-    ];
 
     private static LogLevel ReadLevel(ConfigurationValue? value)
     {

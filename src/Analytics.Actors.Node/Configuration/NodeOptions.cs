@@ -1,4 +1,5 @@
-using System.Globalization;
+using System.ComponentModel;
+using System.ComponentModel.DataAnnotations;
 using System.Text;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Configuration;
@@ -7,6 +8,7 @@ using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Modules.Workers;
+using Analytics.Actors.Node.Configuration.Declarations;
 
 namespace Analytics.Actors.Node.Configuration;
 
@@ -14,87 +16,149 @@ namespace Analytics.Actors.Node.Configuration;
 /// The complete, validated configuration of a node, as read by <see cref="NodeConfiguration"/>. Each section validates its own values. This
 /// type validates the rules that span sections.
 /// </summary>
+[DisplayName("Node"), Description("The settings of one node.")]
 internal sealed record NodeOptions
 {
-    /// <summary>The name of the cluster. It is the prefix of the internal topics and consumer groups.</summary>
-    public required string Group { get; init; }
-
-    /// <summary>The name of this node in the cluster.</summary>
-    public required string NodeId { get; init; }
-
-    /// <summary>The path of the pipeline file.</summary>
-    public required string Pipeline { get; init; }
-    public required KafkaOptions Kafka { get; init; }
-
     /// <summary>The maximum number of shards in a store.</summary>
     public const int ShardsMax = 4_096;
 
-    private const int NodeIdLengthMax = 100, ExecutorsMax = 1_024;
+    private const int NodeIdLengthMax = 100;
 
-    /// <summary>
-    /// The number of shards. It is stored at the first start and must be the same on all nodes. The command <c>store reshard</c> changes
-    /// the stored number.
-    /// </summary>
+    [Description("The name of the cluster. It is the prefix of the internal topics and consumer groups, and is fixed at the first start.")]
+    public string Group { get; init; } = "analytics";
+
+    [Description("The name of this node. It must be unique in the cluster. The default is the host name and the HTTP port.")]
+    public required string NodeId { get; init; }
+
+    [Description(
+        "A node with the role `shard` consumes topics, holds station state and calls modules. A node with the role `api` serves requests for the whole "
+        + "cluster. By default, a node has all roles.")]
+    [Written(typeof(Role[]))]
+    public NodeRoles Roles { get; init; } = NodeRoles.All;
+
+    /// <summary>See <see cref="NodeRoles.AddressOf"/>.</summary>
+    [Description(
+        "The address at which other nodes reach the API of this node: `HOST`, `HOST:PORT` or `http://HOST:PORT`. The default is the listen address, or the "
+        + "host name if the node listens on all addresses. Unless `cluster.host` is set, other nodes also use this host for cluster traffic.")]
+    public string? Advertise { get; init; }
+
+    [Description("The pipeline file, relative to this file.")]
+    [Text("the path of the pipeline file", TextAttribute.PathLengthMax)]
+    public string Pipeline { get; init; } = "pipeline.json";
+
+    [Description("The number of shards. The first start stores it, and all nodes must use the same value. To change it, run `analytics store reshard`.")]
+    [Range(1, ShardsMax)]
     public int Shards { get; init; } = 16;
 
-    /// <summary>The number of threads that run this node's shards, or null for the default. See <see cref="ExecutorsFor"/>.</summary>
+    /// <summary>See <see cref="ExecutorsFor"/>.</summary>
+    [Description(
+        "The number of threads that run this node's shards. The default is 1 with up to two processors, and otherwise one per processor. A node uses at "
+        + "most as many executors as there are shards. The value can differ between nodes and restarts.")]
+    [Range(1, 1_024)]
     public int? Executors { get; init; }
 
-    /// <summary>The maximum record size in a source or internal topic.</summary>
+    /// <summary>The lower limit leaves room for a dead letter: 64 KB of the record in base64, and its detail.</summary>
+    [Description(
+        "The maximum size of a record, result or upload, in bytes. Internal topics are created with this limit. After the first start you can lower it, but "
+        + "not raise it. A lower value limits what nodes send; input keeps the first limit.")]
+    [Range(262_144, KafkaClientOptions.RecordBytesLimit)]
     public int MaxRecordBytes { get; init; } = 16 * 1024 * 1024;
 
-    /// <summary>
-    /// How far a record's Kafka timestamp may be ahead of this node's clock. A record beyond this limit becomes a dead letter.
-    /// </summary>
-    public TimeSpan MaxTimestampAhead { get; init; } = TimeSpan.FromHours(1);
+    [Description(
+        "The time of a record is invalid if it is more than this many seconds ahead of the node's clock. A topic's `maxAhead` overrides it. The default "
+        + "matches the broker setting `message.timestamp.after.max.ms`.")]
+    [Range(1, 31_536_000)]
+    public long MaxTimestampAheadSeconds { get; init; } = 3_600;
 
-    /// <summary>
-    /// The policy for a shard whose position in an internal topic is no longer valid. With Stop, the shard does not run until its position
-    /// is set.
-    /// </summary>
-    public StartPosition InternalOutOfRange { get; init; } = new(StartKind.Stop);
+    [Description("What a shard does if its internal topic was trimmed. With `stop`, the shard waits until an operator runs `analytics positions set`.")]
+    [AllowedValues(StartKind.Stop, StartKind.Earliest, StartKind.Latest)]
+    public StartKind InternalOutOfRange { get; init; } = StartKind.Stop;
+
+    [Description(
+        "How often the node commits its offsets to the consumer group. The commits serve lag monitoring, and show other nodes that the group is in use.")]
+    [Range(0.1, 3_600)]
+    public double CommitIntervalSeconds { get; init; } = 5;
+
+    [Description("The time limit for a graceful shutdown. Work that is still running afterwards is abandoned.")]
+    [Range(0.1, 3_600)]
+    public double StopDeadlineSeconds { get; init; } = 30;
+
+    /// <summary>The maximum number of concurrent module calls by pool name.</summary>
+    [Description(
+        "Pools for module calls, by name. A number is the maximum of concurrent calls, and also the maximum of worker processes per Python module. The pool "
+        + "`default` always exists; its default size is the number of processors.")]
+    [Written(typeof(Dictionary<string, PoolSize>)), Range(1, PoolOptions.CallsMax)]
+    public required IReadOnlyDictionary<string, int> Pools { get; init; }
+
+    [Description(
+        "The connection to Kafka. The node rejects librdkafka options that its guarantees depend on, such as `enable.auto.commit`, `acks` and "
+        + "`auto.offset.reset`.")]
+    [DisplayName("Kafka")]
+    public required KafkaOptions Kafka { get; init; }
+
+    [Description("The database for checkpoints. Set `path`, `url` or `DATABASE_URL`.")]
+    [DisplayName("Database")]
     public required StoreOptions Store { get; init; }
 
-    /// <summary>
-    /// The database of the result history, or null for the default: the store's PostgreSQL database, or a file beside its SQLite file.
-    /// </summary>
+    [Description(
+        "Another database for the result history. All nodes must name the same one. By default, the history is in the store's PostgreSQL database, or in a "
+        + "file beside the store's SQLite file. "
+        + "A SQLite history needs a store in another SQLite file.")]
+    [DisplayName("Result history")]
     public StoreOptions? History { get; init; }
+
+    [Description("Shorter intervals make results visible sooner and cost more database transactions.")]
+    [DisplayName("Checkpoints")]
     public CheckpointOptions Checkpoint { get; init; } = new();
-    public CommitOptions Commit { get; init; } = new();
+
+    [Description("The node pauses consumption when it reaches a limit (backpressure).")]
+    [DisplayName("Memory limits")]
     public LimitOptions Limits { get; init; } = new();
 
+    [Description("The retention of dead letters in the database, which `analytics dead-letters` reads. The dead-letter topic has its own retention of 7 days.")]
+    [DisplayName("Dead letters")]
     public DeadLetterOptions DeadLetters { get; init; } = new();
 
-    /// <summary>The maximum number of concurrent module calls by pool name. The pool "default" always exists.</summary>
-    public required IReadOnlyDictionary<string, int> Pools { get; init; }
+    [Description("The code that a pipeline may use. A user who applies a pipeline cannot load any other code.")]
+    [DisplayName("Module code")]
+    public CodeOptions Code { get; init; } = new();
+
+    [Description("The listener for the API and the dashboard. Without authentication, only the node's user and root have access.")]
+    [DisplayName("HTTP API")]
+    public HttpOptions Http { get; init; } = new();
+
+    [Description("The listener for `/metrics`. It requires the same authentication as the API.")]
+    [DisplayName("Metrics endpoint")]
+    public MetricsOptions Metrics { get; init; } = new();
+
+    [Description("The listener for gRPC, which also serves `/health`. It requires the same authentication as the API.")]
+    [DisplayName("gRPC")]
+    public GrpcOptions Grpc { get; init; } = GrpcOptions.None;
+
+    [Description(
+        "Cluster membership, and the security of requests between nodes. Nodes discover each other through the database, so nodes on one machine need none "
+        + "of these keys.")]
+    [DisplayName("Cluster")]
+    public ClusterOptions Cluster { get; init; } = ClusterOptions.Default;
+
+    [Description("The targets that receive messages about outages, by name. Use the same targets on all nodes.")]
+    [Written(typeof(Dictionary<string, NotificationOptions>))]
+    public IReadOnlyList<NotificationOptions> Notifications { get; init; } = [];
+
+    [Description("The export of traces, metrics and logs.")]
+    [DisplayName("OpenTelemetry")]
+    public TelemetryOptions Telemetry { get; init; } = new();
+
+    [Description("The level, format and destination of the log.")]
+    [DisplayName("Logging")]
+    public LogOptions Log { get; init; } = new();
 
     /// <summary>The worker process limits per module, for the pools that configure them.</summary>
     public IReadOnlyDictionary<string, WorkerLimits> Workers { get; init; } = new Dictionary<string, WorkerLimits>();
 
-    /// <summary>The code that the pipeline may reference.</summary>
-    public CodeOptions Code { get; init; } = new();
+    public AccessOptions Access => AccessOptions.Of(Http, Metrics, Cluster);
 
-    public NodeRoles Roles { get; init; } = NodeRoles.All;
-
-    /// <summary>
-    /// The address at which other nodes reach this node's API, or null for the listening address. See <see cref="NodeRoles.AddressOf"/>.
-    /// </summary>
-    public string? Advertise { get; init; }
-    public EndpointOptions Http { get; init; } = new("127.0.0.1", 8000);
-    public EndpointOptions Metrics { get; init; } = new("127.0.0.1", 8001);
-
-    public GrpcOptions Grpc { get; init; } = GrpcOptions.None;
-
-    public ClusterOptions Cluster { get; init; } = ClusterOptions.Default;
-
-    /// <summary>The authentication and authorization settings.</summary>
-    public AccessOptions Access { get; init; } = AccessOptions.None;
-    public LogOptions Log { get; init; } = new();
-    public TelemetryOptions Telemetry { get; init; } = new();
-    public IReadOnlyList<NotificationOptions> Notifications { get; init; } = [];
-
-    /// <summary>The time that a shutdown may take before unfinished work is abandoned.</summary>
-    public TimeSpan StopDeadline { get; init; } = TimeSpan.FromSeconds(30);
+    public TimeSpan StopDeadline => TimeSpan.FromSeconds(StopDeadlineSeconds);
 
     /// <summary>
     /// Returns the number of shard executors on a machine with this many processors. By default, two processors get one executor, because
@@ -123,25 +187,16 @@ internal sealed record NodeOptions
     /// <summary>Returns the effective configuration with one <c>key: value</c> per line. Secrets are masked.</summary>
     public string Describe()
     {
+        var shown = this with
+        {
+            Executors = ExecutorsFor(Environment.ProcessorCount), Store = Store.Masked(), History = History?.Masked(), Notifications = [],
+            Pools = Pools.ExceptBy(Workers.Keys, pool => pool.Key).ToDictionary(),
+        };
         IEnumerable<(string Path, string Value)> lines =
         [
-            ("group", Group), ("nodeId", NodeId), ("pipeline", Pipeline),
-            .. Kafka.Describe(),
-            ("shards", Text(Shards)), ("executors", Text(ExecutorsFor(Environment.ProcessorCount))),
-            ("maxRecordBytes", Text(MaxRecordBytes)), ("maxTimestampAheadSeconds", Text(MaxTimestampAhead.TotalSeconds)),
-            ("internalOutOfRange", InternalOutOfRange.Kind.ToString().ToLowerInvariant()),
-            .. Store.Describe(), .. History?.Describe("history") ?? [],
-            .. Checkpoint.Describe(), .. Commit.Describe(), .. Limits.Describe(), .. DeadLetters.Describe(),
-            .. Pools.Select(pool =>
-                ($"pools.{pool.Key}",
-                    Workers.TryGetValue(pool.Key, out var limits)
-                        ? $"{limits.Processes} processes x {limits.Threads} threads" : Text(pool.Value))),
-            .. Code.Describe(),
-            ("roles", string.Join(',', Roles.Names)), ("advertise", Advertise ?? ""),
-            .. Http.Describe("http"), .. Metrics.Describe("metrics"), .. Grpc.Describe(), .. Cluster.Describe(), .. Access.Describe(),
-            .. Log.Describe(),
-            .. Telemetry.Describe(), .. Notifications.SelectMany(target => target.Describe()),
-            ("stopDeadlineSeconds", Text(StopDeadline.TotalSeconds)),
+            .. Settings.Describe("", shown),
+            .. Workers.Select(pool => ($"pools.{pool.Key}", $"{pool.Value.Processes} processes x {pool.Value.Threads} threads")),
+            .. Settings.Describe(NotificationOptions.Section, Notifications.ToDictionary(target => target.Name)),
         ];
         var text = new StringBuilder();
         foreach (var (path, value) in lines) text.Append(path).Append(": ").Append(Secrets.Show(path, value)).Append('\n');
@@ -154,68 +209,47 @@ internal sealed record NodeOptions
     /// used.</param>
     internal static NodeOptions Read(ConfigurationObject root, string directory, string outside = "", string? idSuffix = null)
     {
-        var recordBytes = root.Find("maxRecordBytes");
-        // The lower limit leaves room for a dead letter: 64 KB of the record in base64, and its detail.
-        var recordBytesMax = (int)(recordBytes?.Integer(256 * 1024, int.MaxValue) ?? 16 * 1024 * 1024);
-        if (recordBytesMax > KafkaClientOptions.RecordBytesLimit)
-            recordBytes!.Reject(
-                $"must not exceed {KafkaClientOptions.RecordBytesLimit} (512 MB), which is the limit of the Kafka client. By default, brokers accept "
-                    + "requests of up to 100 MB");
-        var httpSection = root.Section("http");
-        var metricsSection = root.Section("metrics");
-        var clusterSection = root.Section("cluster");
-        var http = EndpointOptions.Read(httpSection, 8000);
-        var metrics = EndpointOptions.Read(metricsSection, 8001);
-        var cluster = ClusterOptions.Read(clusterSection);
-        var access = AccessOptions.Read(httpSection, metricsSection, clusterSection);
-        if (http.OrAnyPort && idSuffix is null && !root.Has("nodeId"))
-            httpSection.Forbid("orAnyPort", true,
-                "requires \"nodeId\", because the default id is derived from the port and could duplicate another node's id");
-        httpSection.Close();
-        metricsSection.Close();
-        if (http with { OrAnyPort = false } == metrics && http.Port != 0)
-            root.Section("metrics").Forbid("port", true, "must differ from \"http.port\" on the same host");
-        var (pools, workers) = PoolOptions.Read(root.Section("pools"));
-        var options = new NodeOptions
+        var given = root.Bind<NodeOptions>();
+        var httpSection = root.SectionOf(nameof(Http));
+        var metricsSection = root.SectionOf(nameof(Metrics));
+        var http = HttpOptions.Read(httpSection);
+        var store = StoreOptions.Read(root.SectionOf(nameof(Store)));
+        var (pools, workers) = PoolOptions.Read(root.SectionOf(nameof(Pools)));
+        var options = given with
         {
-            Group = ReadName(root.Find("group"), 200) ?? "analytics",
-            NodeId = ReadName(root.Find("nodeId"), NodeIdLengthMax) ?? DefaultNodeId(idSuffix ?? Text(http.Port)),
-            Pipeline = ReadPipeline(root.Find("pipeline"), directory, outside),
-            Kafka = KafkaOptions.Read(root.Section("kafka")),
-            Shards = (int)(root.Find("shards")?.Integer(1, ShardsMax) ?? 16),
-            Executors = (int?)root.Find("executors")?.Integer(1, ExecutorsMax),
-            MaxRecordBytes = recordBytesMax,
-            MaxTimestampAhead = TimeSpan.FromSeconds(root.Find("maxTimestampAheadSeconds")?.Integer(1, 31_536_000) ?? 3_600),
-            InternalOutOfRange = new(root.Find("internalOutOfRange")?.Choice(
-                ("stop", StartKind.Stop), ("earliest", StartKind.Earliest), ("latest", StartKind.Latest)) ?? StartKind.Stop),
-            Store = StoreOptions.Read(root.Section("store")),
-            Checkpoint = CheckpointOptions.Read(root.Section("checkpoint")),
-            Commit = CommitOptions.Read(root),
-            Limits = LimitOptions.Read(root.Section("limits"), recordBytesMax),
-            DeadLetters = DeadLetterOptions.Read(root.Section("deadLetters")),
+            Group = ReadName(root.ValueOf(nameof(Group)), 200) ?? given.Group,
+            NodeId = ReadName(root.ValueOf(nameof(NodeId)), NodeIdLengthMax) ?? DefaultNodeId(idSuffix ?? $"{http.Port}"),
+            Roles = NodeRoles.Read(root.ValueOf(nameof(Roles))),
+            Advertise = NodeRoles.ReadAddress(root.ValueOf(nameof(Advertise))),
+
+            // A path in the file is relative to the file. A path in an override is relative to the directory in which it was given.
+            Pipeline = Path.Combine(root.ValueOf(nameof(Pipeline))?.Override is null ? directory : outside, given.Pipeline),
             Pools = pools,
             Workers = workers,
-            Code = CodeSection.Read(root.Section("code"), directory, outside),
-            Roles = NodeRoles.Read(root.Find("roles")),
-            Advertise = NodeRoles.ReadAddress(root.Find("advertise")),
+            Kafka = KafkaOptions.Read(root.SectionOf(nameof(Kafka))),
+            Store = store,
+            History = StoreOptions.ReadHistory(root.SectionOf(nameof(History)), store),
+            Checkpoint = CheckpointOptions.Read(root.SectionOf(nameof(Checkpoint))),
+            Limits = LimitOptions.Read(root.SectionOf(nameof(Limits)), given.MaxRecordBytes),
+            DeadLetters = DeadLetterOptions.Read(root.SectionOf(nameof(DeadLetters))),
+            Code = CodeSection.Read(root.SectionOf(nameof(Code)), directory, outside),
             Http = http,
-            Metrics = metrics,
-            Grpc = GrpcOptions.Read(root.Section("grpc"), http),
-            Cluster = cluster,
-            Access = access,
-            Log = LogOptions.Read(root.Section("log")),
-            Telemetry = TelemetryOptions.Read(root.Section("telemetry")),
-            Notifications = NotificationOptions.Read(root.Section(NotificationOptions.Section)),
-            StopDeadline = TimeSpan.FromSeconds(root.Find("stopDeadlineSeconds")?.Number(0.1, 3_600) ?? 30),
+            Metrics = MetricsOptions.Read(metricsSection),
+            Grpc = GrpcOptions.Read(root.SectionOf(nameof(Grpc)), http),
+            Cluster = ClusterOptions.Read(root.SectionOf(nameof(Cluster))),
+            Notifications = NotificationOptions.Read(root.SectionOf(nameof(Notifications))),
+            Telemetry = TelemetryOptions.Read(root.SectionOf(nameof(Telemetry))),
+            Log = LogOptions.Read(root.SectionOf(nameof(Log))),
         };
-        options = options with { History = StoreOptions.ReadHistory(root.Section("history"), options.Store) };
+
+        options.Access.CheckExposure(httpSection, metricsSection);
+        if (http.OrAnyPort && idSuffix is null && root.ValueOf(nameof(NodeId)) is null)
+            httpSection.Forbid("orAnyPort", true, "requires \"nodeId\", because the default id is derived from the port and could duplicate another node's id");
+        if (http.Endpoint with { OrAnyPort = false } == options.Metrics.Endpoint && http.Port != 0)
+            metricsSection.Forbid("port", true, "must differ from \"http.port\" on the same host");
         root.Close();
         return options with { Code = options.Code with { WorkersOf = options.WorkersOf } };
     }
-
-    internal static string Text(double value) => value.ToString(CultureInfo.InvariantCulture);
-
-    internal static string Text(long value) => value.ToString(CultureInfo.InvariantCulture);
 
     // The id is stable across restarts. It differs between nodes on one machine, because they cannot share a port.
     private static string DefaultNodeId(string idSuffix)
@@ -238,11 +272,4 @@ internal sealed record NodeOptions
     public ShardId ShardOf(string station) => new(Murmur2.Partition(station, Shards));
 
     private static bool IsNamePart(char c) => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_';
-
-    // A path in the file is relative to the file. A path in an override is relative to the directory in which it was given.
-    private static string ReadPipeline(ConfigurationValue? value, string directory, string outside)
-    {
-        var path = value?.Text("the path of the pipeline file", lengthMax: 4096) ?? "pipeline.json";
-        return Path.Combine(value?.Override is null ? directory : outside, path);
-    }
 }

@@ -1,8 +1,12 @@
 using System.Net;
 using System.Net.Sockets;
 using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Node.Configuration.Declarations;
 
 namespace Analytics.Actors.Node.Configuration;
+
+/// <summary>An entry of the setting <c>roles</c>.</summary>
+internal enum Role { Shard, Api }
 
 /// <summary>The roles of a node. A cluster needs at least one node with the shard role.</summary>
 /// <param name="Shard">The node owns shards: it reads sources, keeps station state, calls modules and collects batches.</param>
@@ -12,10 +16,12 @@ internal sealed record NodeRoles(bool Shard, bool Api)
 {
     public static readonly NodeRoles All = new(true, true);
 
-    private static readonly string[] Known = ["shard", "api"];
+    private static readonly string[] Known = [.. Enum.GetNames<Role>().Select(Settings.KeyOf)];
 
     public IReadOnlyList<string> Names =>
         [.. new[] { (Shard, Known[0]), (Api, Known[1]) }.Where(role => role.Item1).Select(role => role.Item2)];
+
+    public override string ToString() => string.Join(',', Names);
 
     internal static NodeRoles Read(ConfigurationValue? value)
     {

@@ -1,5 +1,8 @@
+using System.ComponentModel;
+using System.ComponentModel.DataAnnotations;
 using System.IO.Enumeration;
 using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Node.Configuration.Declarations;
 using MimeKit;
 
 namespace Analytics.Actors.Node.Configuration;
@@ -14,8 +17,8 @@ internal enum NotificationFormat
 }
 
 /// <summary>One entry of the section <c>notifications</c>: a target that receives messages about outages.</summary>
-/// <param name="Name">In lower case, because environment variables are usually in upper case.</param>
-internal sealed record NotificationOptions(string Name, SecretText Url, NotificationFormat Format)
+[DisplayName("Notification target"), Description("A webhook or a mail server.")]
+internal sealed record NotificationOptions
 {
     public const string Section = "notifications";
     public const string SigningKeyPrefix = "whsec_";
@@ -23,32 +26,55 @@ internal sealed record NotificationOptions(string Name, SecretText Url, Notifica
     private const int NameLengthMax = 64, UrlLengthMax = 4096, SigningKeyBytesMin = 24, SigningKeyBytesMax = 64;
     private const string UrlForm = "a URL that begins with https://, http://, smtps:// or smtp://";
 
-    private static readonly string[] Keys =
-        ["url", "urlFile", "format", "secret", "secretFile", "from", "to", "after", "interval", "stations", "sites", "chargers", "dashboard"];
+    private static readonly string[] Keys = [.. Settings.KeysOf<NotificationOptions>()];
 
-    /// <summary>The key that signs the format <c>json</c>, or null.</summary>
-    public SecretText? SigningKey { get; init; }
+    /// <summary>In lower case, because environment variables are usually in upper case.</summary>
+    public required string Name { get; init; }
 
-    public string From { get; init; } = "";
+    [Description("The URL of a webhook (`https://` or `http://`) or of a mail server (`smtps://` or `smtp://`).")]
+    [Written(typeof(string)), OrFile("A file that contains the URL, instead of `url`.")]
+    public required SecretText Url { get; init; }
+
+    [Description("The payload of a webhook. It is required, except for e-mail.")]
+    [AllowedValues(NotificationFormat.Slack, NotificationFormat.Teams, NotificationFormat.Json)]
+    public required NotificationFormat Format { get; init; }
+
+    [Description("The key that signs the format `json`: `whsec_` followed by 24 to 64 random bytes in base64.")]
+    [Written(typeof(string)), OrFile("A file that contains the key, instead of `secret`.")]
+    public SecretText? Secret { get; init; }
+
+    [Description("The sender of an e-mail.")]
+    public string? From { get; init; }
+
+    [Description("The recipients of an e-mail.")]
     public IReadOnlyList<string> To { get; init; } = [];
 
-    /// <summary>How long an outage must last before it is reported.</summary>
-    public long AfterMs { get; init; } = 600_000;
+    [Description("How long an outage must last before it is reported.")]
+    [Written(typeof(string))]
+    public TimeSpan After { get; init; } = TimeSpan.FromMinutes(10);
 
-    /// <summary>The time between two comparisons.</summary>
-    public long IntervalMs { get; init; } = 60_000;
+    [Description("The time between two comparisons, from `1s` to `1h`.")]
+    [Written(typeof(string))]
+    public TimeSpan Interval { get; init; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>Station ids with the wildcards * and ?. A pattern that begins with ! excludes its matches.</summary>
+    [Description(
+        "The ids of the stations to report, in any letter case. `*` matches any text, and `?` matches one character. A leading `!` excludes the matches.")]
     public IReadOnlyList<string> Stations { get; init; } = ["*"];
 
-    /// <summary>Patterns like those of <see cref="Stations"/>. A charger without a site has the site "".</summary>
+    /// <summary>A charger without a site has the site "".</summary>
+    [Description("The sites to report, as patterns like those of `stations`. A connector must match all three lists.")]
     public IReadOnlyList<string> Sites { get; init; } = ["*"];
 
-    /// <summary>Patterns like those of <see cref="Stations"/>.</summary>
+    [Description("The ids of the chargers to report, as patterns like those of `stations`.")]
     public IReadOnlyList<string> Chargers { get; init; } = ["*"];
 
-    /// <summary>The dashboard's address for the readers of a message, or null for the address of the sending node.</summary>
+    [Description("The URL at which the readers of a message reach the dashboard. The default is the address of the sending node.")]
+    [Written(typeof(string))]
     public Uri? Dashboard { get; init; }
+
+    public long AfterMs => (long)After.TotalMilliseconds;
+
+    public long IntervalMs => (long)Interval.TotalMilliseconds;
 
     public bool Covers(string station, string? site, string charger) =>
         Selects(Stations, station) && Selects(Sites, site ?? "") && Selects(Chargers, charger);
@@ -72,18 +98,6 @@ internal sealed record NotificationOptions(string Name, SecretText Url, Notifica
         return targets;
     }
 
-    internal IEnumerable<(string Path, string Value)> Describe()
-    {
-        (string Key, string Value)[] lines =
-        [
-            ("url", Url.ToString()), ("format", Format.ToString().ToLowerInvariant()), ("from", From), ("to", string.Join(',', To)),
-            ("secret", SigningKey?.ToString() ?? ""), ("after", AfterMs == 0 ? "0s" : DurationText.Of(AfterMs)),
-            ("interval", DurationText.Of(IntervalMs)), ("stations", string.Join(',', Stations)), ("sites", string.Join(',', Sites)),
-            ("chargers", string.Join(',', Chargers)), ("dashboard", Dashboard?.ToString() ?? ""),
-        ];
-        return lines.Where(line => line.Value.Length > 0).Select(line => ($"{Section}.{Name}.{line.Key}", line.Value));
-    }
-
     // An override names a single key of a target, such as notifications.ops.url.
     private static string NameOf(string key) =>
         key.Split('.') is [var name, var last] && Keys.Contains(last, StringComparer.OrdinalIgnoreCase) ? name : key;
@@ -93,8 +107,8 @@ internal sealed record NotificationOptions(string Name, SecretText Url, Notifica
         var url = ReadUrl(section);
         var isMail = url is not null && new Uri(url).Scheme is "smtp" or "smtps";
         var isWebhook = url is not null && !isMail;
-        var format = isMail ? NotificationFormat.Mail : section.Find("format")?.Choice(
-            ("slack", NotificationFormat.Slack), ("teams", NotificationFormat.Teams), ("json", NotificationFormat.Json));
+        var target = section.Bind<NotificationOptions>();
+        NotificationFormat? format = isMail ? NotificationFormat.Mail : section.Has("format") ? target.Format : null;
         section.Forbid("format", isMail, "applies only to a webhook. Remove the key");
         if (isWebhook && !section.Has("format")) section.ReportMissing("format", "must be \"slack\", \"teams\" or \"json\"");
         var signingKey = Secrets.Read(section, "secret",
@@ -107,18 +121,20 @@ internal sealed record NotificationOptions(string Name, SecretText Url, Notifica
             if (isMail && !section.Has(key)) section.ReportMissing(key, "is required for e-mail");
         }
 
-        var target = new NotificationOptions(name, new SecretText(url ?? ""), format.GetValueOrDefault());
         target = target with
         {
-            SigningKey = signingKey is null ? null : new SecretText(signingKey),
-            From = section.Find("from") is { } from ? ReadAddress(from) : "",
-            To = [.. ReadList(section.Find("to"), "recipient")?.Select(entry => ReadAddress(entry.Value)) ?? []],
-            AfterMs = section.Find("after")?.Duration(zeroAllowed: true) ?? target.AfterMs,
-            IntervalMs = ReadInterval(section.Find("interval")) ?? target.IntervalMs,
-            Stations = ReadList(section.Find("stations"), "station pattern")?.Select(entry => entry.Text).ToList() ?? target.Stations,
-            Sites = ReadList(section.Find("sites"), "site pattern")?.Select(entry => entry.Text).ToList() ?? target.Sites,
-            Chargers = ReadList(section.Find("chargers"), "charger pattern")?.Select(entry => entry.Text).ToList() ?? target.Chargers,
-            Dashboard = ReadDashboard(section.Find("dashboard")),
+            Name = name,
+            Url = new SecretText(url ?? ""),
+            Format = format.GetValueOrDefault(),
+            Secret = signingKey is null ? null : new SecretText(signingKey),
+            From = section.ValueOf(nameof(From)) is { } from ? ReadAddress(from) : null,
+            To = [.. ReadList(section.ValueOf(nameof(To)), "recipient")?.Select(entry => ReadAddress(entry.Value)) ?? []],
+            After = TimeSpan.FromMilliseconds(section.ValueOf(nameof(After))?.Duration(zeroAllowed: true) ?? target.AfterMs),
+            Interval = TimeSpan.FromMilliseconds(ReadInterval(section.ValueOf(nameof(Interval))) ?? target.IntervalMs),
+            Stations = ReadList(section.ValueOf(nameof(Stations)), "station pattern")?.Select(entry => entry.Text).ToList() ?? target.Stations,
+            Sites = ReadList(section.ValueOf(nameof(Sites)), "site pattern")?.Select(entry => entry.Text).ToList() ?? target.Sites,
+            Chargers = ReadList(section.ValueOf(nameof(Chargers)), "charger pattern")?.Select(entry => entry.Text).ToList() ?? target.Chargers,
+            Dashboard = ReadDashboard(section.ValueOf(nameof(Dashboard))),
         };
         section.Close();
         return url is null || format is null ? null : target;
@@ -136,7 +152,7 @@ internal sealed record NotificationOptions(string Name, SecretText Url, Notifica
 
     private static string? ReadUrl(ConfigurationObject section)
     {
-        if (section.Find("url") is null && !section.Has("urlFile")) section.ReportMissing("url", $"must be {UrlForm}");
+        if (section.ValueOf(nameof(Url)) is null && !section.Has("urlFile")) section.ReportMissing("url", $"must be {UrlForm}");
         return Secrets.Read(section, "url", UrlForm, UrlFlaw);
     }
 

@@ -1,18 +1,32 @@
+using System.ComponentModel;
+using System.ComponentModel.DataAnnotations;
 using System.Text.Json;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Modules.Workers;
+using Analytics.Actors.Node.Configuration.Declarations;
 
 namespace Analytics.Actors.Node.Configuration;
 
-/// <summary>
-/// Reads the <c>pools</c> section. A pool is either a number, which limits concurrent module calls, or an object for modules that run in worker
-/// processes. The object sets the maximum processes per module and the concurrent calls per process.
-/// </summary>
-internal static class PoolOptions
+/// <summary>A pool in the file: the limit of concurrent calls, or the limits of worker processes.</summary>
+internal union PoolSize(int, PoolOptions);
+
+/// <summary>An entry of the section <c>pools</c> for modules that run in worker processes.</summary>
+internal sealed record PoolOptions
 {
     public const string Default = "default";
+    public const int CallsMax = 10_000;
 
-    private static readonly string[] Keys = [".processes", ".threads", ".memoryBytes"];
+    [Description("The maximum number of worker processes per module. The default is the number of processors.")]
+    [Range(1, 1_000)]
+    public int? Processes { get; init; }
+
+    [Description("The number of concurrent calls per process.")]
+    [Range(1, 1_000)]
+    public int Threads { get; init; } = 1;
+
+    [Description("A process that uses more memory is replaced. If omitted, there is no limit while memory is available.")]
+    [Range(16_777_216, 1L << 50)]
+    public long? MemoryBytes { get; init; }
 
     /// <returns>The concurrent call limit and the per-module worker limits of each pool.</returns>
     public static (IReadOnlyDictionary<string, int> Calls, IReadOnlyDictionary<string, WorkerLimits> Workers) Read(ConfigurationObject section)
@@ -23,17 +37,16 @@ internal static class PoolOptions
         {
             if (section.Find(name) is { Kind: not JsonValueKind.Object } value)
             {
-                if (value.Integer(1, 10_000) is { } concurrency) calls[name] = (int)concurrency;
+                if (value.Integer(1, CallsMax) is { } concurrency) calls[name] = (int)concurrency;
                 continue;
             }
 
             var pool = section.Section(name);
-            var limits = new WorkerLimits(
-                (int)(pool.Find("processes")?.Integer(1, 1_000) ?? Environment.ProcessorCount), (int)(pool.Find("threads")?.Integer(1, 1_000) ?? 1),
-                pool.Find("memoryBytes")?.Integer(16 * 1024 * 1024, 1L << 50));
+            var given = pool.Bind<PoolOptions>();
             pool.Close();
+            var limits = new WorkerLimits(given.Processes ?? Environment.ProcessorCount, given.Threads, given.MemoryBytes);
             workers[name] = limits;
-            calls[name] = Math.Min(10_000, limits.Processes * limits.Threads);
+            calls[name] = Math.Min(CallsMax, limits.Processes * limits.Threads);
         }
 
         return (calls, workers);
@@ -41,5 +54,6 @@ internal static class PoolOptions
 
     // An override names a single key of a pool, such as pools.lumina.processes.
     private static string NameOf(string key) =>
-        Keys.FirstOrDefault(last => key.EndsWith(last, StringComparison.OrdinalIgnoreCase)) is { } found ? key[..^found.Length] : key;
+        Settings.KeysOf<PoolOptions>().FirstOrDefault(last => key.EndsWith($".{last}", StringComparison.OrdinalIgnoreCase)) is { } found
+            ? key[..^(found.Length + 1)] : key;
 }

@@ -1,4 +1,6 @@
+using System.ComponentModel;
 using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Node.Configuration.Declarations;
 using Analytics.Actors.Storage;
 using Analytics.Actors.Storage.PostgreSql;
 using Analytics.Actors.Storage.Sqlite;
@@ -8,10 +10,10 @@ namespace Analytics.Actors.Node.Configuration;
 /// <summary>Selects the database for durable state: SQLite on a single machine, or PostgreSQL for a cluster. Exactly one of the two is set.</summary>
 internal sealed record StoreOptions
 {
-    /// <summary>The SQLite database file, relative to the current directory. Null for PostgreSQL.</summary>
+    [Description("The SQLite database file, relative to the current directory. All nodes must run on the same machine.")]
     public string? Path { get; init; }
 
-    /// <summary>A postgres://user:password@host:port/database URL or a connection string with Host=... Null for SQLite.</summary>
+    [Description("A PostgreSQL database as `postgres://USER:PASSWORD@HOST:PORT/DATABASE` or as an Npgsql connection string, or `sqlite:FILE`.")]
     public string? Url { get; init; }
 
     /// <summary>The database hosts. Empty for SQLite.</summary>
@@ -37,7 +39,7 @@ internal sealed record StoreOptions
     {
         var history = ReadOptional(section, "history");
         if (history?.Path is not { } file) return history;
-        var given = new[] { section.Find("path"), section.Find("url") }.OfType<ConfigurationValue>().MaxBy(Rank)!;
+        var given = new[] { section.ValueOf(nameof(Path)), section.ValueOf(nameof(Url)) }.OfType<ConfigurationValue>().MaxBy(Rank)!;
         if (store.Url is not null)
             given.Reject("cannot be a SQLite file while the store is PostgreSQL, because all nodes must share the history. Name a PostgreSQL database");
         else if (store.Path is { } storeFile && IsSameFile(file, storeFile))
@@ -45,16 +47,16 @@ internal sealed record StoreOptions
         return history;
     }
 
-    internal IEnumerable<(string Path, string Value)> Describe(string section = "store") =>
-        Path is not null ? [($"{section}.path", Path)] : [($"{section}.url", DescribeUrl(Url ?? ""))];
+    /// <summary>Returns the options with a URL that can be printed.</summary>
+    internal StoreOptions Masked() => Url is null ? this : this with { Url = DescribeUrl(Url) };
 
     private static bool IsSameFile(string first, string second) =>
         !first.Contains('\0') && !second.Contains('\0') && System.IO.Path.GetFullPath(first) == System.IO.Path.GetFullPath(second);
 
     private static StoreOptions? ReadOptional(ConfigurationObject section, string name)
     {
-        var path = section.Find("path");
-        var url = section.Find("url");
+        var path = section.ValueOf(nameof(Path));
+        var url = section.ValueOf(nameof(Url));
         section.Close();
         if (path is not null && url is not null)
         {

@@ -1,30 +1,30 @@
+using System.ComponentModel;
+using System.ComponentModel.DataAnnotations;
 using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Node.Configuration.Declarations;
 
 namespace Analytics.Actors.Node.Configuration;
 
 /// <summary>Where the node sends OpenTelemetry data, and which records it traces.</summary>
 internal sealed record TelemetryOptions
 {
-    /// <summary>The collector for traces, metrics and logs; null if there is none.</summary>
+    [Description("The URL of the collector. An endpoint without a scheme uses TLS, unless it is a loopback address.")]
+    [Written(typeof(string))]
     public Uri? Endpoint { get; init; }
 
-    /// <summary>An endpoint without a scheme is reached without TLS, also beyond loopback.</summary>
-    public bool IsInsecure { get; init; }
+    [Description("Turn off TLS for an endpoint without a scheme.")]
+    public bool Insecure { get; init; }
 
-    /// <summary>The fraction of the records without a trace context for which the node starts a trace, 0 to 1.</summary>
+    [Description("The fraction of records without a `traceparent` header that start a trace.")]
+    [Range(0, 1)]
     public double TraceRatio { get; init; }
 
     internal static TelemetryOptions Read(ConfigurationObject section)
     {
-        var isInsecure = section.Find("insecure")?.Flag() ?? false;
-        var options = new TelemetryOptions
-        {
-            Endpoint = ReadEndpoint(section.Find("endpoint"), isInsecure),
-            IsInsecure = isInsecure,
-            TraceRatio = section.Find("traceRatio")?.Number(0, 1) ?? 0,
-        };
+        var options = section.Bind<TelemetryOptions>();
+        var endpoint = ReadEndpoint(section.ValueOf(nameof(Endpoint)), options.Insecure);
         section.Close();
-        return options;
+        return options with { Endpoint = endpoint };
     }
 
     /// <summary>Parses an endpoint; null if it is not a URL. One without a scheme uses TLS, because the headers may carry API keys.</summary>
@@ -34,12 +34,6 @@ internal sealed record TelemetryOptions
             text = isInsecure || (Uri.TryCreate($"http://{text}", UriKind.Absolute, out var plain) && plain.IsLoopback) ? $"http://{text}" : $"https://{text}";
         return Uri.TryCreate(text, UriKind.Absolute, out var endpoint) && endpoint.Scheme is "http" or "https" && endpoint.Host.Length > 0 ? endpoint : null;
     }
-
-    internal IEnumerable<(string Path, string Value)> Describe() =>
-    [
-        ("telemetry.endpoint", Endpoint?.ToString() ?? ""), ("telemetry.insecure", IsInsecure ? "true" : "false"),
-        ("telemetry.traceRatio", NodeOptions.Text(TraceRatio)),
-    ];
 
     private static Uri? ReadEndpoint(ConfigurationValue? value, bool isInsecure)
     {

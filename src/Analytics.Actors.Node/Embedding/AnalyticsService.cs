@@ -94,7 +94,7 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
         var stopLimit = host.ShutdownTimeout * StopShare;
         // A negative timeout means no limit.
         if (stopLimit > TimeSpan.Zero && plan.Options.StopDeadline > stopLimit)
-            plan = plan with { Options = plan.Options with { StopDeadline = stopLimit } };
+            plan = plan with { Options = plan.Options with { StopDeadlineSeconds = stopLimit.TotalSeconds } };
         var effective = plan.Options.Describe().Split('\n', StringSplitOptions.RemoveEmptyEntries)
             .Where(line => !WithoutEffect().Any(section => line.StartsWith(section, StringComparison.Ordinal)));
         logger.EffectiveConfiguration(string.Join('\n', effective));

@@ -4,7 +4,6 @@ using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Modules.Code.Services;
 using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Modules.Workers.Output;
-using Analytics.Actors.Node.Modules;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 

@@ -12,7 +12,6 @@ using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Hosting.Producing;
 using Analytics.Actors.Node.LogEvents;
 using Analytics.Actors.Node.Logging;
-using Analytics.Actors.Node.Modules;
 using Microsoft.Extensions.Logging;
 
 namespace Analytics.Actors.Node.Hosting;

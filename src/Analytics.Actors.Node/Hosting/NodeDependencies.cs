@@ -1,9 +1,7 @@
 using Akka.Hosting;
-using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Nodes;
-using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Modules.Code.Services;
 using Analytics.Actors.Node.Hosting.Loop;

@@ -2,7 +2,6 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Routing;
-using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Modules.Pool;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.History;

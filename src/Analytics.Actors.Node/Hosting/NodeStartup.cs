@@ -218,17 +218,17 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         RecordBytesMax = versions.InputBytesMax,
         OutputBytesMax = options.MaxRecordBytes,
         TransformMemory = TransformMemory.OfProcess,
-        TimestampAheadMaxMs = (long)options.MaxTimestampAhead.TotalMilliseconds,
-        CallsMax = options.Limits.CallsInFlight,
+        TimestampAheadMaxMs = options.MaxTimestampAheadSeconds * 1_000,
+        CallsInFlight = options.Limits.CallsInFlight,
         BusyCallsOf = options.BusyCallsOf,
-        CallBytesMax = options.Limits.CallBytes,
-        DeadLetterTtlMs = (long)options.DeadLetters.Kept.TotalMilliseconds,
+        CallBytes = options.Limits.CallBytes,
+        DeadLetterTtlMs = (long)TimeSpan.FromDays(options.DeadLetters.KeptDays).TotalMilliseconds,
         FailedCallBytesMax = options.DeadLetters.BytesPerModule,
         DeadLettersMax = options.DeadLetters.KeptPerShard,
-        StationsMax = options.Limits.Entities,
-        PassivateAfterMs = (long)options.Limits.PassivateAfter.TotalMilliseconds,
-        ArrivalsMax = options.Limits.MailboxMessages,
-        ArrivalBytesMax = options.Limits.MailboxBytes,
+        Entities = options.Limits.Entities,
+        PassivateAfterMs = options.Limits.PassivateAfterSeconds * 1_000,
+        MailboxMessages = options.Limits.MailboxMessages,
+        MailboxBytes = options.Limits.MailboxBytes,
         ReportsLogEnds = true,
         IsExactlyOnce = options.Kafka.ExactlyOnce,
     };
@@ -236,10 +236,10 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
     private NodeSettings CreateNodeSettings(ShardSettings shards) => new()
     {
         Shards = shards,
-        CheckpointIntervalMs = (long)options.Checkpoint.Idle.TotalMilliseconds,
-        DeferralMaxMs = (long)options.Checkpoint.Defer.TotalMilliseconds,
-        UrgentIntervalMs = (long)options.Checkpoint.Waiting.TotalMilliseconds,
-        UrgentIntervalMinMs = (long)Math.Ceiling(options.Checkpoint.Waiting.TotalMilliseconds / 5),
+        CheckpointIdleMs = options.Checkpoint.IdleMs,
+        CheckpointDeferMs = options.Checkpoint.DeferMs,
+        CheckpointWaitingMs = options.Checkpoint.WaitingMs,
+        UrgentIntervalMinMs = (long)Math.Ceiling(options.Checkpoint.WaitingMs / 5.0),
         ReleaseLimitMs = (long)(options.StopDeadline.TotalMilliseconds / 2),
         ReloadLimitMs = (long)dependencies.ReloadLimit.TotalMilliseconds,
         Seed = Random.Shared.Next(),
@@ -270,7 +270,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         var traces = new RecordTraces(group, options.Telemetry.TraceRatio, router.Runs);
         var schemas = SchemaDecoder.For(kafka, dependencies.Store as ISchemaVerdictStore, context.Observer.Warn, dependencies.Time);
         var opener = new SourceOpener(settings.Value, TopicsToRead(settings.Value.Pipeline), dependencies.Store, connections.Lookup, versions, router,
-            context.Observer, connections.Guard, connections.Claims, options.Commit.Interval, dependencies.Time, dependencies.AlignsShards);
+            context.Observer, connections.Guard, connections.Claims, TimeSpan.FromSeconds(options.CommitIntervalSeconds), dependencies.Time, dependencies.AlignsShards);
         return new SourceReaders(opener, new SourceHub(router, CreateConsumers, opener.Ends, dependencies.Time));
 
         bool IsReportedHere(TopicPartition partition) => router.Runs(settings.Value.ReporterOf(partition));
@@ -289,5 +289,5 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         // Resharding aligns only the topics that all shards read. Keyed topics stay unread until it has finished.
         [.. pipeline.SourceTopics.Where(topic => !(dependencies.AlignsShards && topic.Keyed)).Select(
             topic => new SourceTopic(topic.Name, topic.Start, topic.OutOfRange, WarmHistory.Of(pipeline, topic))),
-        new SourceTopic(ShardSettings.ReplayTopicOf(options.Group), new StartPosition(StartKind.Earliest), options.InternalOutOfRange)];
+        new SourceTopic(ShardSettings.ReplayTopicOf(options.Group), new StartPosition(StartKind.Earliest), new StartPosition(options.InternalOutOfRange))];
 }

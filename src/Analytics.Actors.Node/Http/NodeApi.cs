@@ -4,7 +4,6 @@ using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Cluster;
-using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Engine.Views;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Diagnostics;

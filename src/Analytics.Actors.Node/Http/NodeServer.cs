@@ -95,17 +95,17 @@ internal sealed class NodeServer : IAsyncDisposable
         peers = new NodePeers(
             node.Options.NodeId, access, () => node.Cluster?.Rows ?? [], logger, node.QueryTimeout(NodePeers.DefaultTimeout));
         authorizer = new Authorizer(access, logger, TimeProvider.System);
-        api = Build(node.Options.Http, new AccessGate(access, authorizer, false));
+        api = Build(node.Options.Http.Endpoint, new AccessGate(access, authorizer, false));
         api.Use(new AuditLog(auditEvent => node.Cluster?.Report(auditEvent), node.Options.NodeId, logger).InvokeAsync);
         RoleGate.Use(api, node);
         NodeApi.Map(api, node, peers);
         if (node.Options.Roles.Api) DashboardPage.Map(api);
-        metrics = Build(node.Options.Metrics, new AccessGate(access with { Cors = null }, authorizer, access.IsMetricsOpen));
+        metrics = Build(node.Options.Metrics.Endpoint, new AccessGate(access with { Cors = null }, authorizer, access.IsMetricsOpen));
         metrics.MapGet("/metrics", WriteMetricsAsync).ForMonitoring().DisableRateLimiting();
         try
         {
-            host.ListeningAt = Address = await StartAsync(api, "http", node.Options.Http, cancellation).ConfigureAwait(false);
-            MetricsAddress = await StartAsync(metrics, "metrics", node.Options.Metrics, cancellation).ConfigureAwait(false);
+            host.ListeningAt = Address = await StartAsync(api, "http", node.Options.Http.Endpoint, cancellation).ConfigureAwait(false);
+            MetricsAddress = await StartAsync(metrics, "metrics", node.Options.Metrics.Endpoint, cancellation).ConfigureAwait(false);
             if (node.Options.Grpc.Endpoint is { } grpc && node.Options.Roles.Api)
                 await StartEngineAsync(grpc, cancellation).ConfigureAwait(false);
         }
@@ -182,7 +182,7 @@ internal sealed class NodeServer : IAsyncDisposable
         ? "no tokens, so only the node's user and root have access"
         : string.Join(", ",
         [
-            .. access.Tokens.Select(token => $"token {token.Name} ({AccessOptions.Name(token.Right)})"),
+            .. access.Tokens.Select(token => $"token {token.Name} ({AccessOptions.Name(token.Rights)})"),
             .. access.Tls?.Clients.Select(client => $"certificate {client.Key} ({AccessOptions.Name(client.Value)})") ?? [],
             .. access.Jwt is { } jwt ? (string[])[$"JWTs issued by {jwt.Issuer} (rights from their claims)"] : [],
             .. access.ClusterToken is null ? (string[])[] : ["cluster token (requests between nodes)"],

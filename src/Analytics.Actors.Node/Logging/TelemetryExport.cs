@@ -93,7 +93,7 @@ internal sealed class TelemetryExport : IDisposable
     {
         var prefix = $"OTEL_EXPORTER_OTLP_{signal}_";
         if (variables.GetValueOrDefault(prefix + "ENDPOINT") is not { } text) return null;
-        var isInsecure = bool.TryParse(variables.GetValueOrDefault(prefix + "INSECURE"), out var own) ? own : options.IsInsecure;
+        var isInsecure = bool.TryParse(variables.GetValueOrDefault(prefix + "INSECURE"), out var own) ? own : options.Insecure;
         var endpoint = TelemetryOptions.ParseEndpoint(text, isInsecure)
             ?? throw new BadArgumentsException(
                 $"{prefix}ENDPOINT must be the URL of an OpenTelemetry collector, such as http://127.0.0.1:4317.");

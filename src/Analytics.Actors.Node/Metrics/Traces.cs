@@ -1,8 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
-using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Modules.Workers;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
 

@@ -51,7 +51,7 @@ internal static partial class MailSender
 
     private static MimeMessage MessageOf(NotificationOptions target, Notification notification)
     {
-        var from = MailboxAddress.Parse(target.From);
+        var from = MailboxAddress.Parse(target.From!);
         var link = notification.Link is null ? "" : $"\nDashboard: {notification.Link.AbsoluteUri}\n";
         var body = new TextPart("plain") { Text = $"{string.Join('\n', NotificationText.Lines(notification))}\n{link}" };
         var message = new MimeMessage([from], target.To.Select(to => MailboxAddress.Parse(to)), NotificationText.Title(notification), body)

@@ -37,7 +37,7 @@ internal static partial class WebhookSender
             var seconds = now.ToUnixTimeSeconds().ToString(CultureInfo.InvariantCulture);
             request.Headers.Add("webhook-id", notification.Id);
             request.Headers.Add("webhook-timestamp", seconds);
-            if (target.SigningKey is { } key) request.Headers.Add("webhook-signature", Signature(key, notification.Id, seconds, body));
+            if (target.Secret is { } key) request.Headers.Add("webhook-signature", Signature(key, notification.Id, seconds, body));
         }
 
         try

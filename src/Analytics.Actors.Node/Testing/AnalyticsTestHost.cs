@@ -1,6 +1,5 @@
 using System.Text;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Engine.Views;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Embedded;

@@ -4,7 +4,6 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Engine.Outputs;
-using Analytics.Actors.Engine.Stations;
 using Analytics.Actors.Node.Offline;
 
 namespace Analytics.Actors.Node.Testing;

@@ -6,7 +6,6 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Windows.Validation;
 using Analytics.Actors.Engine.Outputs;
-using Analytics.Actors.Engine.Stations;
 using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Node.Texts;

@@ -4,7 +4,6 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Tool.Terminal;
 using Microsoft.Win32.SafeHandles;
 

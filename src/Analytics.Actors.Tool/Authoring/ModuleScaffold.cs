@@ -8,7 +8,6 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Tool.Templates;
 using Analytics.Actors.Tool.Terminal;
 

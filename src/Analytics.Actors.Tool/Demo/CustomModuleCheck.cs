@@ -1,5 +1,4 @@
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Tool.Demo.Verification;
 using Analytics.Actors.Tool.Terminal;

@@ -1,5 +1,4 @@
 using Analytics.Actors.Modules.Code;
-using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tool.Demo.Fleet;
 using Analytics.Actors.Tool.Demo.Verification;
 

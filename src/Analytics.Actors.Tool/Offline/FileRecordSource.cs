@@ -1,6 +1,5 @@
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Modules.Code;
-using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tool.RecordFiles;
 

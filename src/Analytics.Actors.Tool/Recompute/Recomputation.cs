@@ -5,7 +5,6 @@ using Analytics.Actors.Core.Pipeline.History;
 using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Tool.Offline;
 using Analytics.Actors.Tool.Terminal;
 

@@ -1,7 +1,5 @@
 using System.Globalization;
 using System.Text.Unicode;
-using Analytics.Actors.Workshop.Bench;
-using Analytics.Actors.Workshop.Bench.InProcess;
 using Analytics.Actors.Workshop.Bench.Workloads;
 
 namespace Analytics.Actors.Benchmarks.Feeds;

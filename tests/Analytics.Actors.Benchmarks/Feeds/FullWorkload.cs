@@ -1,6 +1,4 @@
 using Analytics.Actors.Tool.Demo.Fleet;
-using Analytics.Actors.Workshop.Bench;
-using Analytics.Actors.Workshop.Bench.InProcess;
 using Analytics.Actors.Workshop.Bench.Workloads;
 
 namespace Analytics.Actors.Benchmarks.Feeds;

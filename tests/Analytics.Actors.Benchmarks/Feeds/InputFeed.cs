@@ -1,4 +1,3 @@
-using System.Buffers;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;

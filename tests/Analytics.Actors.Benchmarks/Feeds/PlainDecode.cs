@@ -1,7 +1,4 @@
 using System.Text.Json;
-using Analytics.Actors.Workshop.Bench;
-using Analytics.Actors.Workshop.Bench.InProcess;
-using Analytics.Actors.Workshop.Bench.Workloads;
 
 namespace Analytics.Actors.Benchmarks.Feeds;
 

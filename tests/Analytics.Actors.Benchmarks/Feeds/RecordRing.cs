@@ -1,7 +1,6 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Binary;
-using Analytics.Actors.Workshop.Bench;
 using Analytics.Actors.Workshop.Bench.InProcess;
 using Analytics.Actors.Workshop.Bench.Workloads;
 

@@ -1,6 +1,5 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Workshop.Bench;
 using Analytics.Actors.Workshop.Bench.InProcess;
 using Analytics.Actors.Workshop.Bench.Workloads;
 

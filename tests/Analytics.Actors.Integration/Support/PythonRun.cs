@@ -6,7 +6,6 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Kafka.Embedded;
 using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Modules.Workers;
-using Analytics.Actors.Node.Configuration;
 
 namespace Analytics.Actors.Integration.Support;
 
@@ -52,7 +51,7 @@ internal sealed class PythonRun : IAsyncDisposable
             var options = TestNode.Options(run.broker.BootstrapServers, run.folder.File("node.db")) with
             {
                 // A node waits half of this time for a call that hangs.
-                StopDeadline = TimeSpan.FromSeconds(40),
+                StopDeadlineSeconds = 40,
                 Workers = new Dictionary<string, WorkerLimits> { ["default"] = new(2, 4) },
                 Code = new CodeOptions { Folders = [Path.GetDirectoryName(run.folder.File("patient.py"))!] },
             };

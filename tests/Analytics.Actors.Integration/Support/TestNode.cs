@@ -5,7 +5,6 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Embedded;
-using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Loop;
@@ -80,7 +79,7 @@ internal sealed class TestNode : IAsyncDisposable
         Store = new StoreOptions { Path = database },
         Pools = new Dictionary<string, int> { ["default"] = 4 },
         Cluster = ClusterOptions.Default with { Port = 0 },
-        StopDeadline = Waiting.Timeout,
+        StopDeadlineSeconds = Waiting.Timeout.TotalSeconds,
     };
 
     /// <summary>Starts a node and waits until it is ready.</summary>

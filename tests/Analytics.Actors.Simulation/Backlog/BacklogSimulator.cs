@@ -12,7 +12,7 @@ internal static class BacklogSimulator
     {
         var world = new World(seed, keepsHistory);
         var scenario = bug.FavorScenario(Scenario.Draw(world.Random, nodes)) with { Poisons = 0, IsTransactional = world.Chance(0.25) };
-        scenario = scenario with { CallsMax = Math.Max(scenario.CallsMax, CallsMin) };
+        scenario = scenario with { CallsInFlight = Math.Max(scenario.CallsInFlight, CallsMin) };
         // The checker needs every record and every result, so the faults that may discard them are left out.
         var faults = bug.FavorFaults(Faults.Draw(world.Random)) with
         {

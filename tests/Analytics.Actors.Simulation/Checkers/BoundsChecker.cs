@@ -89,10 +89,10 @@ internal sealed class BoundsChecker(Cluster cluster)
         foreach (var shard in process.Executors.Running.Where(shard => shards.Contains(shard.Id)))
         {
             if (shard.IsOutdated || shard.IsDirty || shard.IsCommitting || !shard.IsScanned || shard.ArrivalCount > 0
-                || shard.Stations.Count <= cluster.Scenario.StationsMax)
+                || shard.Stations.Count <= cluster.Scenario.Entities)
                 continue;
             var idle = shard.Stations.Values.Count(station => station.CanPassivate);
-            if (idle > cluster.Scenario.StationsMax)
+            if (idle > cluster.Scenario.Entities)
                 report(new Finding($"{process.Name}: shard {shard.Id} keeps {idle} stations that owe nothing in memory", $"shard {shard.Id}"));
         }
     }

@@ -1,7 +1,6 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Fetching;
 using Analytics.Actors.Engine.Nodes;
-using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Engine.Sources;
 
 namespace Analytics.Actors.Simulation;

@@ -14,7 +14,7 @@ internal static class ControlSimulator
         var world = new World(seed, keepsHistory);
         var isOrdered = seed % 3 != 0;
         var scenario = bug.FavorScenario(Scenario.Draw(world.Random, nodes)) with { Poisons = 0, IsTransactional = world.Chance(0.25) };
-        scenario = scenario with { CallsMax = Math.Max(scenario.CallsMax, CallsMin) };
+        scenario = scenario with { CallsInFlight = Math.Max(scenario.CallsInFlight, CallsMin) };
         var faults = bug.FavorFaults(Faults.Draw(world.Random)) with { TrimEveryMs = 0, RecreateEveryMs = 0 };
         if (isOrdered) faults = faults with { CommandEveryMs = 0, CallLate = 0, CallHangs = 0, CallReturnsNothing = 0 };
         var isKeyed = isOrdered && world.Chance(0.5);

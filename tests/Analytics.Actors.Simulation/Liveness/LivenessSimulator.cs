@@ -10,7 +10,7 @@ internal static class LivenessSimulator
     public static SimulationResult Run(int seed, PlantedBug bug, int? nodes, bool keepsHistory)
     {
         var world = new World(seed, keepsHistory);
-        var scenario = bug.FavorScenario(Scenario.Draw(world.Random, nodes)) with { Poisons = 0, CallsMax = world.Random.Next(3, 13) };
+        var scenario = bug.FavorScenario(Scenario.Draw(world.Random, nodes)) with { Poisons = 0, CallsInFlight = world.Random.Next(3, 13) };
         // The checker needs every record, every result and exact clocks, so the faults that affect them are left out.
         var faults = bug.FavorFaults(Faults.Draw(world.Random)) with
         {

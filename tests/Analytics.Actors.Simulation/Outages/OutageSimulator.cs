@@ -19,7 +19,7 @@ internal static class OutageSimulator
         var isIrregular = !isStrict && seed % StrictEvery == 1;
         var scenario = bug.FavorScenario(Scenario.Draw(world.Random, nodes)) with { Poisons = 0, RetainedStationsMax = 100_000, OutboxBytesMax = 1 << 24 };
         // The limit must leave room for a good record behind the bad ones.
-        scenario = scenario with { CallsMax = isOverlong || world.Chance(0.4) ? 250 : 10_000 };
+        scenario = scenario with { CallsInFlight = isOverlong || world.Chance(0.4) ? 250 : 10_000 };
         var drawn = bug.FavorFaults(Faults.Draw(world.Random));
         // Faults that delay a shard for longer than a deadline split batches without any outage.
         var faults = isStrict ? Faults.None : new Faults
@@ -40,7 +40,7 @@ internal static class OutageSimulator
             foreach (var finding in new FailureOracle(run, workload).Verify()) run.Cluster.Checkers.Report(finding);
             if (isIrregular) return true;
             var reference = new OutageRun(
-                new World(seed, false), scenario with { Nodes = 1, CallsMax = 10_000 }, Faults.None, bug.Fixed(), workload, [], int.MaxValue);
+                new World(seed, false), scenario with { Nodes = 1, CallsInFlight = 10_000 }, Faults.None, bug.Fixed(), workload, [], int.MaxValue);
             if (!Finish(reference, workload, staysDown: false)) run.Cluster.Checkers.Report(new Finding("the run without outages did not finish"));
             foreach (var finding in isOverlong ? CheckOverlong(run, reference) : Compare(run, reference, isStrict)) run.Cluster.Checkers.Report(finding);
             return true;

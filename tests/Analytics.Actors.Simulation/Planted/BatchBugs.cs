@@ -20,7 +20,7 @@ internal static class BatchBugs
         Mistakes("slow-is-straggler", "whole-batches: a call as slow as the others is no straggler", OutcomeDelay.Running, OutcomeDelay.Stuck),
         Mistakes("unsent-is-skipped", "whole-batches: a batch waits for outcomes on their way", OutcomeDelay.Sending, OutcomeDelay.Skipped),
         Mistakes("unread-is-skipped", "whole-batches: a batch waits for a lagging shard", OutcomeDelay.Unread, OutcomeDelay.Skipped)
-            .Favoring(scenario: scenario => scenario with { CallsMax = 3 }),
+            .Favoring(scenario: scenario => scenario with { CallsInFlight = 3 }),
         Mistakes("await-skipped-records", "whole-batches: no batch stays open", OutcomeDelay.Skipped, OutcomeDelay.Unread)
             .Favoring(faults => faults with { TrimEveryMs = 3_000, CutFetchEveryMs = 2_000 }),
         () => new("no-stragglers", "whole-batches: a straggler does not delay the other stations")
@@ -29,7 +29,7 @@ internal static class BatchBugs
         },
         () => new("last-outcome-lingers", "timely-results: an executor commits its outcomes when it has no more calls for their batch")
         {
-            FavorScenario = scenario => scenario with { CheckpointIntervalMs = 1_000 },
+            FavorScenario = scenario => scenario with { CheckpointIdleMs = 1_000 },
             OnEffect = (process, effect) =>
             {
                 if (effect is BeginCall { Call.Id: var id } && process.Executors.Find(id.Shard) is { } shard && shard.Calls.TryFind(id.Trigger, out var call))

@@ -35,7 +35,7 @@ internal static class EventTimeBugs
         () => new("silence-without-reading", "complete-windows: a station with unread records is not idle")
         {
             SeesNoEnds = true,
-            FavorScenario = scenario => scenario with { Nodes = 2, Records = 150, CallsMax = 3 },
+            FavorScenario = scenario => scenario with { Nodes = 2, Records = 150, CallsInFlight = 3 },
             FavorFaults = _ => Faults.None with { LogDownEveryMs = 3_000, RebalanceEveryMs = 1_000, LoseSilently = 0.6 },
         },
         InModules("late-entries-not-corrected", "complete-windows: a late entry causes a correction",

@@ -36,12 +36,12 @@ internal static class OwnershipBugs
         () => new("pause-ignored", "bounded-resources: fetching pauses when all shards of a source are full")
         {
             OnEffect = (_, effect) => [PlantedBugs.ChangeReports(effect, report => report is ReadinessChanged ? null : report)],
-            FavorScenario = scenario => scenario with { Shards = 2, Records = 200, CallsMax = 3, OutboxBytesMax = 2_000, Fetching = FetchLimits.Default },
+            FavorScenario = scenario => scenario with { Shards = 2, Records = 200, CallsInFlight = 3, OutboxBytesMax = 2_000, Fetching = FetchLimits.Default },
             FavorFaults = _ => Faults.None with { CallSlow = 0.5, CallHangs = 0.1 },
         },
         () => new("stations-never-passivated", "bounded-resources: the number of stations in memory has a limit")
         {
-            OnSettings = settings => settings with { StationsMax = 10_000 },
+            OnSettings = settings => settings with { Entities = 10_000 },
         },
     ];
 

@@ -50,7 +50,7 @@ internal static class ReliabilityBugs
     private static Func<PlantedBug> InChargers(string name, string breaks, Action<ReliabilityState> change) => InRows(name, breaks, EntityKind.Window,
         row => !row.Key.EndsWith("#ocpp", StringComparison.Ordinal) ? row : row.Edit(WindowState.Parser, state => change(state.Charger.Reliability)));
 
-    private static Scenario ReloadsChargers(Scenario scenario) => scenario with { IsOfflineBacklog = true, StationsMax = 1, CheckpointIntervalMs = 100 };
+    private static Scenario ReloadsChargers(Scenario scenario) => scenario with { IsOfflineBacklog = true, Entities = 1, CheckpointIdleMs = 100 };
 
     // A transaction shows the same time as its delivery, so both must go.
     private static void RemoveQueuedEnergy(ReliabilityState state)

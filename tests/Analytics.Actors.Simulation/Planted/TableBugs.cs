@@ -14,10 +14,10 @@ internal static class TableBugs
         WithoutRows("row-keys-not-stored", "table-follows-source: the actor of a key knows the station of its row after a takeover", "#keys"),
         WithoutRows("table-rows-not-stored", "table-follows-source: a station knows the keys of its rows after a takeover", "#rows"),
         InRows("truncation-not-stored", "table-follows-source: a truncation reaches the stations that are loaded later", EntityKind.Global, _ => null)
-            .Favoring(faults => faults with { CrashAtEffect = 0.01 }, scenario => scenario with { StationsMax = 1, Records = 40 }),
+            .Favoring(faults => faults with { CrashAtEffect = 0.01 }, scenario => scenario with { Entities = 1, Records = 40 }),
     ];
 
     private static Func<PlantedBug> WithoutRows(string name, string breaks, string suffix) =>
         InRows(name, breaks, EntityKind.Window, row => row.Key.EndsWith(suffix, StringComparison.Ordinal) ? null : row)
-            .Favoring(scenario: scenario => scenario with { StationsMax = 1 });
+            .Favoring(scenario: scenario => scenario with { Entities = 1 });
 }

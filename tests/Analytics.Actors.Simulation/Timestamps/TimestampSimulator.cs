@@ -63,7 +63,7 @@ internal static class TimestampSimulator
     {
         var world = new World(seed, keepsHistory: false);
         // Small limits would turn the live traffic into a backlog.
-        var roomy = scenario with { Nodes = 1, CallsMax = 10_000, OutboxBytesMax = 1 << 24, ArrivalsMax = 10_000, StationsMax = 10_000 };
+        var roomy = scenario with { Nodes = 1, CallsInFlight = 10_000, OutboxBytesMax = 1 << 24, MailboxMessages = 10_000, Entities = 10_000 };
         var live = new Observed(world, roomy, Faults.None, bug.Fixed(), workload);
         live.Cluster.Start();
         // A multiple of the grid's period.

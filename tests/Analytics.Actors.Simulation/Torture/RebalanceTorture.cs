@@ -24,8 +24,8 @@ internal static class RebalanceTorture
         var scenario = Scenario.Draw(random, Nodes) with
         {
             Shards = random.Next(6, 25), Stations = random.Next(20, 60), Records = random.Next(150, 400), Poisons = 0,
-            CallsMax = 10_000, OutboxBytesMax = 16 * 1024 * 1024,
-            StationsMax = 10_000, RetainedStationsMax = 100_000, ArrivalsMax = 10_000, Fetching = FetchLimits.Default,
+            CallsInFlight = 10_000, OutboxBytesMax = 16 * 1024 * 1024,
+            Entities = 10_000, RetainedStationsMax = 100_000, MailboxMessages = 10_000, Fetching = FetchLimits.Default,
         };
         var settings = new ShardSettings
         {

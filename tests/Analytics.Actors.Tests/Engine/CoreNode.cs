@@ -38,10 +38,10 @@ internal sealed record CoreNodeOptions
     public Func<ICheckpointStore>? OpenStore { get; init; }
 
     /// <summary>The checkpoint interval. With 0, the next step commits every change.</summary>
-    public long CheckpointIntervalMs { get; init; }
+    public long CheckpointIdleMs { get; init; }
 
-    /// <inheritdoc cref="NodeSettings.DeferralMaxMs"/>
-    public long DeferralMaxMs { get; init; }
+    /// <inheritdoc cref="NodeSettings.CheckpointDeferMs"/>
+    public long CheckpointDeferMs { get; init; }
 
     /// <summary>The seed for choosing the next step at random. If it is null, steps run in FIFO order.</summary>
     public int? Seed { get; init; }
@@ -438,9 +438,9 @@ internal sealed class CoreNode
             Core = new NodeCore(new NodeSettings
             {
                 Shards = Settings,
-                CheckpointIntervalMs = node.options.CheckpointIntervalMs,
-                DeferralMaxMs = node.options.DeferralMaxMs,
-                UrgentIntervalMs = Math.Min(10, node.options.CheckpointIntervalMs),
+                CheckpointIdleMs = node.options.CheckpointIdleMs,
+                CheckpointDeferMs = node.options.CheckpointDeferMs,
+                CheckpointWaitingMs = Math.Min(10, node.options.CheckpointIdleMs),
             });
             reader = new RunBuilder(_ => Settings);
             sourceTopics = node.pipeline.SourceTopics.Select(topic => topic.Name).ToHashSet(StringComparer.Ordinal);

@@ -196,7 +196,7 @@ public class CoreProperties
         {
             Shards = shards, Seed = seed, CrashAtSteps = crashes,
             // Write the changes of every batch as additional rows, even if the batch is small.
-            Adjust = settings => settings with { StationsMax = stationsMax, WholeBatchBytesMax = 0 },
+            Adjust = settings => settings with { Entities = stationsMax, WholeBatchBytesMax = 0 },
         }));
         for (var number = 0; number < scenario.Records.Length; number++)
         {

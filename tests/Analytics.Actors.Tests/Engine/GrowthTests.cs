@@ -108,7 +108,7 @@ public sealed class GrowthTests(ITestOutputHelper output)
           "topics": {"T": {"envelope": "list", "time": "time", {{topic.Replace(": N", $": {size}", StringComparison.Ordinal)}} } },
           "modules": {"m": {"topics": ["T"], "trigger": {{trigger}} } }
         }
-        """, new CoreNodeOptions { CheckpointIntervalMs = Second });
+        """, new CoreNodeOptions { CheckpointIdleMs = Second });
 
     // Returns the fault, or null. A collection or the compiler can disturb the time, so it gets three attempts.
     private string? Compare(string input, Func<int, (double Bytes, double Ns)> measure)

@@ -12,7 +12,6 @@ using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Engine.Sources;
 using Analytics.Actors.Engine.Suspensions;
-using Analytics.Actors.Modules.Pool;
 using Analytics.Actors.Simulation;
 using Analytics.Actors.Tests.Core.Pipeline;
 using static Analytics.Actors.Tests.Engine.SmallPipelines;

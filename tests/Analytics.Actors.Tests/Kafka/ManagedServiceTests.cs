@@ -1,10 +1,8 @@
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Authentication;
 using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Node.Metrics;
 
 namespace Analytics.Actors.Tests.Kafka;
 

@@ -39,7 +39,7 @@ internal sealed class DefectTestNode : IAsyncDisposable
         {
             Group = Group, NodeId = "node-1", Pipeline = "", Kafka = new KafkaOptions { BootstrapServers = Broker.BootstrapServers },
             Store = new StoreOptions { Path = file.Path }, Pools = new Dictionary<string, int> { ["default"] = 2 }, Shards = shards,
-            Cluster = ClusterOptions.Default with { Port = 0 }, StopDeadline = Waiting.Timeout, Executors = 2,
+            Cluster = ClusterOptions.Default with { Port = 0 }, StopDeadlineSeconds = Waiting.Timeout.TotalSeconds, Executors = 2,
         };
         Host = new NodeHost(Options, new NodeDependencies
         {

@@ -5,7 +5,6 @@ using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Modules.Pool;
 using Analytics.Actors.Modules.Workers;
-using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Tests.Core.Pipeline;
 using Analytics.Actors.Tests.Kafka;
 using static Analytics.Actors.Tests.Engine.SmallPipelines;

@@ -37,7 +37,7 @@ public sealed class FailoverOrderTests
         var world = new World(1, keepsHistory: false);
         var scenario = Scenario.Draw(world.Random, 3) with
         {
-            Shards = 3, Poisons = 0, CallsMax = 10_000, OutboxBytesMax = 1 << 24, ArrivalsMax = 10_000, StationsMax = 10_000,
+            Shards = 3, Poisons = 0, CallsInFlight = 10_000, OutboxBytesMax = 1 << 24, MailboxMessages = 10_000, Entities = 10_000,
         };
         TopicPartition entries = new("chargers", 0), readings = new("devices", 0);
         var settings = Simulator.SettingsOf(scenario, PipelineFiles.Valid(Pipeline));

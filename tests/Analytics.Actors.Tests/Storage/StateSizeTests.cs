@@ -61,7 +61,7 @@ public sealed class StateSizeTests(PostgreSqlServer server)
         var connect = isPostgreSql ? server.NewDatabase() : null;
         ICheckpointStore Open() => connect is not null ? connect() : new SqliteCheckpointStore(file.Path);
         var counts = new CountingStore.Counts();
-        var node = new CoreNode(Pipeline, new CoreNodeOptions { OpenStore = () => new CountingStore(Open(), counts), CheckpointIntervalMs = 1_000 });
+        var node = new CoreNode(Pipeline, new CoreNodeOptions { OpenStore = () => new CountingStore(Open(), counts), CheckpointIdleMs = 1_000 });
         node.Produce(Grids, Grid(Id(0)));
         node.Advance(2_000);
         node.Crash();

@@ -3,7 +3,6 @@ using System.Reflection;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Modules.Code.Plain.Binding;
 using Analytics.Actors.Modules.Workers;
-using Analytics.Actors.Modules.Workers.Output;
 using Analytics.Actors.Node.Modules;
 
 namespace Analytics.Actors.Modules.Code.Plain;

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Modules.Code.Plain.Binding;
 using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Modules;

@@ -1,6 +1,5 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Engine.Stations;
 using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting.Calls;

@@ -2,7 +2,6 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Engine.Replays;
 using Analytics.Actors.Engine.Routing;
-using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Engine.Views;
 using Analytics.Actors.Node.Hosting.Loop;
 

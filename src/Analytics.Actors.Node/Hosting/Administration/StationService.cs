@@ -2,7 +2,6 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Shards;
-using Analytics.Actors.Engine.Stations;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Storage;

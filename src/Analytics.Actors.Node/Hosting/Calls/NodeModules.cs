@@ -7,7 +7,6 @@ using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Modules.Code.Archives;
 using Analytics.Actors.Modules.Code.Assemblies;
 using Analytics.Actors.Modules.Workers;
-using Analytics.Actors.Node.LogEvents;
 using Analytics.Actors.Node.Metrics;
 using Analytics.Actors.Node.Modules;
 using Microsoft.Extensions.Logging;

@@ -1,7 +1,6 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Routing;
-using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Engine.Views;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Hosting.Loop;

@@ -1,7 +1,5 @@
-using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Fetching;
 using Analytics.Actors.Engine.Nodes;
-using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Engine.Sources;
 using Analytics.Actors.Node.Hosting.Loop;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;

@@ -1,7 +1,6 @@
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Cluster;
-using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Modules.Code.Archives;
 using Analytics.Actors.Node.Hosting.Administration;
 using Analytics.Actors.Node.Hosting.Calls;

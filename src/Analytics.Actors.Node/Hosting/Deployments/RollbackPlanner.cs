@@ -5,7 +5,6 @@ using Analytics.Actors.Node.Hosting.Administration;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Hosting.Reconfiguration;
 using Analytics.Actors.Node.Hosting.Rehearsals;
-using Analytics.Actors.Node.LogEvents;
 using Analytics.Actors.Storage;
 
 namespace Analytics.Actors.Node.Hosting.Deployments;

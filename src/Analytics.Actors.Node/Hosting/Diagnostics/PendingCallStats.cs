@@ -1,4 +1,3 @@
-using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Engine.Views;
 
 namespace Analytics.Actors.Node.Hosting.Diagnostics;

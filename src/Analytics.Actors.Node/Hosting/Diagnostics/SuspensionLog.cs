@@ -1,7 +1,5 @@
-using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Suspensions;
 using Analytics.Actors.Modules.Workers;
-using Analytics.Actors.Node.LogEvents;
 using Microsoft.Extensions.Logging;
 
 namespace Analytics.Actors.Node.Hosting.Diagnostics;

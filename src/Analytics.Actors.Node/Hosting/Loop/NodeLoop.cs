@@ -9,7 +9,6 @@ using Analytics.Actors.Engine.Fetching.Merging;
 using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Engine.Shards.Outages;
-using Analytics.Actors.Engine.Views;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Node.Hosting.Consuming;
 using Analytics.Actors.Node.Hosting.Diagnostics;

@@ -1,7 +1,6 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Engine.Nodes;
-using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Engine.Views;
 
 namespace Analytics.Actors.Node.Hosting.Loop;

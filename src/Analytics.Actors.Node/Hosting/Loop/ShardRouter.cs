@@ -3,7 +3,6 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Replays;
-using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Engine.Views;
 
 namespace Analytics.Actors.Node.Hosting.Loop;

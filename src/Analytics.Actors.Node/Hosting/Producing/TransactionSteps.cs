@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Transactions;
 using Analytics.Actors.Kafka;

@@ -7,7 +7,6 @@ using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Membership;
-using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Storage;
 
 namespace Analytics.Actors.Node.Hosting.Reconfiguration;

@@ -1,6 +1,5 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Modules.Pool;
-using Analytics.Actors.Node.Hosting.Calls;
 
 namespace Analytics.Actors.Node.Hosting.Rehearsals;
 

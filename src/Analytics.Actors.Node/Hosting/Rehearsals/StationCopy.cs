@@ -5,7 +5,6 @@ using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Items;
 using Analytics.Actors.Engine.Checkpoints;
-using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Engine.Stations;
 using Analytics.Actors.Engine.Stations.Timers;

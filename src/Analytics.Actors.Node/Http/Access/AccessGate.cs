@@ -84,7 +84,7 @@ internal sealed class AccessGate(AccessOptions access, Authorizer authorizer, bo
     /// </summary>
     public static Right? RightFor(Endpoint? endpoint) =>
         endpoint?.Metadata.GetMetadata<RequiredRight>() is { } required ? required.Right : endpoint is RouteEndpoint
-            ? Right.Admin : Right.Read;
+            ? Right.Steer : Right.Read;
 
     private bool IsStranger(HttpContext context) =>
         access.IsOpen && context.GetEndpoint()?.Metadata.GetMetadata<OpenToLocalUsers>() is null && !LocalUsers.IsOwner(context);
@@ -133,7 +133,7 @@ internal sealed class AccessGate(AccessOptions access, Authorizer authorizer, bo
         var policy = new CorsPolicyBuilder([.. origins.Origins]).WithMethods(HttpMethods.Get, HttpMethods.Post).AllowAnyHeader()
             .WithExposedHeaders(ClusterRoutes.UnreachableHeader, HeaderNames.RetryAfter, HeaderNames.WWWAuthenticate)
             .SetPreflightMaxAge(TimeSpan.FromMinutes(10));
-        return (origins.AllowsCredentials ? policy.AllowCredentials() : policy).Build();
+        return (origins.Credentials ? policy.AllowCredentials() : policy).Build();
     }
 
     /// <summary>

@@ -21,7 +21,7 @@ internal sealed class AuditLog(Action<ClusterEvent> report, string node, ILogger
 
     public async Task InvokeAsync(HttpContext context, RequestDelegate next)
     {
-        if (AccessGate.RightFor(context.GetEndpoint()) is not >= Right.Admin)
+        if (AccessGate.RightFor(context.GetEndpoint()) is not >= Right.Steer)
         {
             await next(context).ConfigureAwait(false);
             return;

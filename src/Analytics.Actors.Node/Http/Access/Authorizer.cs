@@ -104,11 +104,11 @@ internal sealed class Authorizer(AccessOptions access, ILogger logger, TimeProvi
         Caller? found = null;
         foreach (var token in access.Tokens)
         {
-            if (CryptographicOperations.FixedTimeEquals(hash, token.Hash.Span)) found = new Caller(token.Name, token.Right, false);
+            if (CryptographicOperations.FixedTimeEquals(hash, token.Token.Span)) found = new Caller(token.Name, token.Rights, false);
         }
 
         if (access.ClusterToken is { } peers && CryptographicOperations.FixedTimeEquals(hash, AccessToken.HashOf(peers.Reveal())))
-            found ??= new Caller("the cluster", Right.Admin, true);
+            found ??= new Caller("the cluster", Right.Steer, true);
         return isBearer ? found : null;
     }
 

@@ -100,8 +100,8 @@ internal sealed class JwtAuthenticator : IDisposable
     private Right? RightOf(ClaimsPrincipal principal)
     {
         var values = options.Claims.SelectMany(name => ValuesOf(principal, name)).SelectMany(value => value.Split(' ')).ToHashSet(StringComparer.Ordinal);
-        return options.DeployValue is { } deploy && values.Contains(deploy) ? Right.Deploy
-            : values.Contains(options.AdminValue) ? Right.Admin : values.Contains(options.ReadValue) ? Right.Read : null;
+        return options.Deploy is { } deploy && values.Contains(deploy) ? Right.Deploy
+            : values.Contains(options.Steer) ? Right.Steer : values.Contains(options.Read) ? Right.Read : null;
     }
 
     /// <summary>Returns the values of a claim, or of a field in an object claim, such as <c>realm_access.roles</c>.</summary>

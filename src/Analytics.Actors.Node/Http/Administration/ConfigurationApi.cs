@@ -34,7 +34,7 @@ internal static class ConfigurationApi
             var body = await ReadAsync(request);
             var planned = await Service(admin).PlanAsync(body.Text, request.HttpContext.RequestAborted);
             // Loading code executes it, so a read-only caller gets the plan without the code check.
-            var mayLoad = Caller.Of(request.HttpContext).Right >= Right.Admin && request.Query["code"] != "false";
+            var mayLoad = Caller.Of(request.HttpContext).Right >= Right.Steer && request.Query["code"] != "false";
             return Plan(mayLoad ? await CheckCodeAsync(node, peers, body.Text, planned, prepares: false, request.HttpContext.RequestAborted) : planned);
         })).Needs(Right.Read);
         routes.MapPost("/api/v1/config/apply", (HttpRequest request) => Respond(async () =>
@@ -48,9 +48,9 @@ internal static class ConfigurationApi
             return Applied(
                 await Service(admin)
                     .ApplyAsync(body.Text, expected, Caller.Of(request.HttpContext).Sign(body.By), body.Comment, request.HttpContext.RequestAborted));
-        })).Needs(Right.Admin);
+        })).Needs(Right.Steer);
         routes.MapPost("/api/v1/config/code", (HttpRequest request) =>
-            Respond(async () => await CodeAsync(node, (await ReadAsync(request)).Text, request.Query["prepare"] == "true"))).Needs(Right.Admin);
+            Respond(async () => await CodeAsync(node, (await ReadAsync(request)).Text, request.Query["prepare"] == "true"))).Needs(Right.Steer);
     }
 
     // Asks every shard node to check the pipeline's code. A version is rejected if any node cannot run it.

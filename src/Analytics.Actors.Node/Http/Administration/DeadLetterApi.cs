@@ -29,10 +29,10 @@ internal static class DeadLetterApi
         routes.MapGet($"{Root}/{{id}}", (string id, HttpRequest request) => ShowAsync(node, id, request)).Needs(Right.Read);
         routes.MapPost($"{Root}/replay",
             async (HttpRequest request) => JsonResponses.Json(await ExecuteAsync(node, peers, request, DeadLetterState.Replayed)))
-            .Needs(Right.Admin);
+            .Needs(Right.Steer);
         routes.MapPost($"{Root}/discard",
             async (HttpRequest request) => JsonResponses.Json(await ExecuteAsync(node, peers, request, DeadLetterState.Discarded)))
-            .Needs(Right.Admin);
+            .Needs(Right.Steer);
     }
 
     private static async Task<JsonNode> ListAsync(IAdminAccess node, HttpRequest request)

@@ -52,7 +52,7 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
     private static void MapForPeers(IEndpointRouteBuilder routes, string route, Func<HttpRequest, Task<JsonObject>> respond) =>
         routes.MapPost(route, (HttpRequest request) => ConfigurationApi.Respond(() =>
             Caller.Of(request.HttpContext) is { IsPeer: true } or { Right: Right.Deploy } ? respond(request)
-            : throw new RequestRefusedException(StatusCodes.Status403Forbidden, Authorizer.Requires(Right.Deploy)))).Needs(Right.Admin);
+            : throw new RequestRefusedException(StatusCodes.Status403Forbidden, Authorizer.Requires(Right.Deploy)))).Needs(Right.Steer);
 
     private Task<IResult> RespondAsync(HttpRequest request, Func<HttpRequest, Task<JsonObject>> work) => ConfigurationApi.Respond(async () =>
     {

@@ -20,8 +20,8 @@ internal sealed class MemberRoutes(IClusterAccess node, NodePeers peers)
 
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapPost($"{Root}/leave", (HttpRequest request) => LeaveAsync(request)).Needs(Right.Admin);
-        routes.MapPost($"{Root}/down", (HttpRequest request) => DownAsync(request)).Needs(Right.Admin);
+        routes.MapPost($"{Root}/leave", (HttpRequest request) => LeaveAsync(request)).Needs(Right.Steer);
+        routes.MapPost($"{Root}/down", (HttpRequest request) => DownAsync(request)).Needs(Right.Steer);
     }
 
     private async Task<IResult> LeaveAsync(HttpRequest request)

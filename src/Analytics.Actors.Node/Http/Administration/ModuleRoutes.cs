@@ -19,9 +19,9 @@ internal sealed class ModuleRoutes(IModuleAccess node, IAdminAccess admin, NodeP
 
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapPost($"{Root}/reload", (HttpRequest request) => RunOnAllAsync(request, $"{Root}/reload", ReloadAsync)).Needs(Right.Admin);
-        routes.MapPost($"{Root}/skip", (HttpRequest request) => RunOnAllAsync(request, $"{Root}/skip", SkipAsync)).Needs(Right.Admin);
-        routes.MapPost($"{Root}/reset-state", (HttpRequest request) => ConfigurationApi.Respond(() => ResetStateAsync(request))).Needs(Right.Admin);
+        routes.MapPost($"{Root}/reload", (HttpRequest request) => RunOnAllAsync(request, $"{Root}/reload", ReloadAsync)).Needs(Right.Steer);
+        routes.MapPost($"{Root}/skip", (HttpRequest request) => RunOnAllAsync(request, $"{Root}/skip", SkipAsync)).Needs(Right.Steer);
+        routes.MapPost($"{Root}/reset-state", (HttpRequest request) => ConfigurationApi.Respond(() => ResetStateAsync(request))).Needs(Right.Steer);
     }
 
     private async Task<JsonObject> ResetStateAsync(HttpRequest request)

@@ -37,7 +37,7 @@ internal static class PositionApi
             return await NodeApi.QueryAsync(node, async () => PositionViews.Positions(
                 node, await node.Progress.SourcesAsync(), await node.Stored.PositionsAsync(), limit));
         }, (responses, request) => PositionViews.Merged(responses, JsonResponses.Limit(request, 1_000)));
-        routes.MapPost($"{root}/positions", async (HttpRequest request) => JsonResponses.Json(await SetAsync(admin, request))).Needs(Right.Admin);
+        routes.MapPost($"{root}/positions", async (HttpRequest request) => JsonResponses.Json(await SetAsync(admin, request))).Needs(Right.Steer);
     }
 
     private static async Task<JsonNode> SetAsync(IAdminAccess node, HttpRequest request)

@@ -17,7 +17,7 @@ namespace Analytics.Actors.Node.Http.Engine;
 internal sealed class EngineService(INodeInfo node, NodeHealth nodeHealth, ModuleInvoker invoker) : AnalyticsEngine.AnalyticsEngineBase
 {
     // The concurrency limit of one batch. The remaining slots stay available to other callers.
-    private int BatchCalls => Math.Max(1, invoker.CallsMax / 2);
+    private int BatchCalls => Math.Max(1, invoker.CallsInFlight / 2);
 
     public override async Task<HealthCheckResponse> HealthCheck(HealthCheckRequest request, ServerCallContext context)
     {

@@ -6,8 +6,6 @@ using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Http.Stations;
-using Analytics.Actors.Node.Metrics;
-using Analytics.Actors.Node.Modules;
 using Microsoft.AspNetCore.Http;
 
 namespace Analytics.Actors.Node.Http.Engine;
@@ -24,7 +22,7 @@ internal sealed class ModuleInvoker(IModuleAccess node, StationFinder stations, 
     private readonly SemaphoreSlim slots = new(callsMax, callsMax);
     private int waiting;
 
-    public int CallsMax => callsMax;
+    public int CallsInFlight => callsMax;
 
     /// <param name="data">A JSON object in UTF-8, or null to use the station's windows.</param>
     /// <param name="traceParent">The caller's unmodified trace context, or null if there is none.</param>

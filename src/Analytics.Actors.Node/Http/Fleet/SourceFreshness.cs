@@ -1,6 +1,5 @@
 using System.Text.Json.Serialization;
 using Analytics.Actors.Engine.Progress;
-using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Engine.Views;
 using Analytics.Actors.Node.Hosting.Consuming;
 using Analytics.Actors.Node.Http.Monitoring;

@@ -2,7 +2,6 @@ using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Engine.Nodes;
-using Analytics.Actors.Engine.Views;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Consuming;
 using Analytics.Actors.Node.Hosting.Loop;

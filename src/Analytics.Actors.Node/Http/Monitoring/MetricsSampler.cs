@@ -2,7 +2,6 @@ using System.Runtime.InteropServices;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Engine.Checkpoints;
-using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Engine.Views;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Loop;

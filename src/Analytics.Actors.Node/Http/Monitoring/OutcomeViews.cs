@@ -3,7 +3,6 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Engine.Outputs;
-using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Engine.Views;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Http.Peers;

@@ -1,6 +1,4 @@
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Engine.Batches;
-using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Engine.Views;
 
 namespace Analytics.Actors.Node.Http.Monitoring;

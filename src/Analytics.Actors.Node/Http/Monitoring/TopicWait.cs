@@ -3,7 +3,6 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Engine.Progress;
-using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Engine.Views;
 
 namespace Analytics.Actors.Node.Http.Monitoring;

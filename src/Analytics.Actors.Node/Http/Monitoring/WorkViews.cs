@@ -2,17 +2,14 @@ using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Engine.Batches;
 using Analytics.Actors.Engine.Forecasts;
 using Analytics.Actors.Engine.Nodes;
-using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Engine.Views;
 using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Http.Peers;
-using Analytics.Actors.Node.Modules;
 
 namespace Analytics.Actors.Node.Http.Monitoring;
 

@@ -3,7 +3,6 @@ using Akka.Actor;
 using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Cluster;
-using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Engine.Views;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Membership.Questions;

@@ -50,7 +50,7 @@ internal sealed class StationRoutes(ClusterRoutes cluster, IShardAccess node, IA
             {
                 var shard = node.Options.ShardOf(node.StationIdOf(await StationApi.StationOfAsync(request)));
                 return await cluster.AtOwnerAsync(request, shard, () => StationApi.ExecuteAsync(admin, history, request, command));
-            }).Needs(Right.Admin);
+            }).Needs(Right.Steer);
         }
     }
 

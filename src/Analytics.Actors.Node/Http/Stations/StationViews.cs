@@ -19,7 +19,6 @@ using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Http.Fleet;
 using Analytics.Actors.Node.Http.Peers;
-using Analytics.Actors.Node.Modules;
 
 namespace Analytics.Actors.Node.Http.Stations;
 

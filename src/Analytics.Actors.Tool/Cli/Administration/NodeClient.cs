@@ -85,7 +85,7 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
         var http = new HttpClient(handler) { BaseAddress = uri, Timeout = timeout };
         if (string.IsNullOrWhiteSpace(token)) return http;
         // An invalid token cannot be sent, and the message must not show it.
-        if (!AccessOptions.IsBearer(token.Trim())) throw new BadArgumentsException($"--token: The value must be a JWT, or {AccessOptions.TokenForm}.");
+        if (!AccessToken.IsBearer(token.Trim())) throw new BadArgumentsException($"--token: The value must be a JWT, or {AccessToken.Form}.");
         http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token.Trim());
         return http;
     }

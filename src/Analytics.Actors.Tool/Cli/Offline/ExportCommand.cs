@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Globalization;
 using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Tool.Export;
 using Analytics.Actors.Tool.Offline;

@@ -5,7 +5,6 @@ using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.History.Journal;
 using Analytics.Actors.Node.Hosting;
-using Analytics.Actors.Node.Logging;
 using Analytics.Actors.Storage;
 using Analytics.Actors.Storage.Sqlite;
 using Microsoft.Extensions.Logging;

@@ -7,7 +7,6 @@ using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Kafka;
-using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Tool.Cli.Administration;

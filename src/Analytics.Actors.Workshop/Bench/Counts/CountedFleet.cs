@@ -35,7 +35,7 @@ internal sealed class CountedFleet
         core = new CoreDriver(pipeline, NowMs, new CoreDriverOptions
         {
             Shards = Shards, StoreEffects = rows.Respond,
-            CheckpointIntervalMs = (long)intervals.Idle.TotalMilliseconds, DeferralMaxMs = (long)intervals.Defer.TotalMilliseconds,
+            CheckpointIdleMs = intervals.IdleMs, CheckpointDeferMs = intervals.DeferMs,
             Outcome = new CallOutcome(CallOutcomeKind.Result, """{"value":1}"""u8.ToArray(), ""),
         });
     }

@@ -30,7 +30,7 @@ internal sealed class CountedLists
         nowMs = options.StartMs + BacklogAgeMs;
         core = new CoreDriver(workload.Configuration(keyed: false), nowMs, new CoreDriverOptions
         {
-            StoreEffects = rows.Respond, CheckpointIntervalMs = (long)new CheckpointOptions().Idle.TotalMilliseconds,
+            StoreEffects = rows.Respond, CheckpointIdleMs = new CheckpointOptions().IdleMs,
             Adjust = settings => settings with { ReportsLogEnds = true, BusyCallsOf = _ => BusyCalls },
             Called = call => call.Input.TryGetSeries("kw", out _),
             Outcome = new CallOutcome(CallOutcomeKind.Result, """{"mean":59.954166666666666}"""u8.ToArray(), ""),

@@ -22,7 +22,7 @@ internal static class CountedModel
         var queue = new CallQueue<QueuedCall>();
         var core = new CoreDriver(workload.Configuration(keyed: false), nowMs, new CoreDriverOptions
         {
-            CheckpointIntervalMs = (long)new CheckpointOptions().Idle.TotalMilliseconds, Outcome = result, Queued = (ListWorkload.Mean, queue),
+            CheckpointIdleMs = new CheckpointOptions().IdleMs, Outcome = result, Queued = (ListWorkload.Mean, queue),
         });
         core.Read(partition, [.. Enumerable.Range(0, Records).Select(offset => new LogRecord(partition, offset, nowMs, workload.At(offset).Value))], nowMs);
         core.Settle(nowMs);

@@ -22,10 +22,10 @@ internal sealed record CoreDriverOptions
     public Func<NodeEffect, NodeMessage?> StoreEffects { get; init; } = NullStore.Respond;
 
     /// <summary>The checkpoint interval, or null to disable checkpoints.</summary>
-    public long? CheckpointIntervalMs { get; init; }
+    public long? CheckpointIdleMs { get; init; }
 
-    /// <inheritdoc cref="NodeSettings.DeferralMaxMs"/>
-    public long DeferralMaxMs { get; init; }
+    /// <inheritdoc cref="NodeSettings.CheckpointDeferMs"/>
+    public long CheckpointDeferMs { get; init; }
 
     public Func<ShardSettings, ShardSettings> Adjust { get; init; } = settings => settings;
 
@@ -80,9 +80,9 @@ internal sealed class CoreDriver : IAsyncDisposable
         Core = new NodeCore(new NodeSettings
         {
             Shards = Settings,
-            CheckpointIntervalMs = options.CheckpointIntervalMs ?? Never,
-            DeferralMaxMs = options.DeferralMaxMs,
-            UrgentIntervalMs = options.CheckpointIntervalMs is null ? Never : 20,
+            CheckpointIdleMs = options.CheckpointIdleMs ?? Never,
+            CheckpointDeferMs = options.CheckpointDeferMs,
+            CheckpointWaitingMs = options.CheckpointIdleMs is null ? Never : 20,
         });
         Handle(new ShardsAssigned([.. Enumerable.Range(0, options.Shards).Select(shard => new ShardId(shard))]), nowMs);
         if (Core.Running.Count() != options.Shards) throw new BenchFailedException("Not all shards are running.");

@@ -50,7 +50,7 @@ public sealed class ReliabilityProperties
     [InlineData(40_000, false)]
     public void Old_records_that_a_slow_shard_has_fetched_but_not_applied_make_no_charger_offline(int pauseMs, bool areEndsOutdated)
     {
-        var options = new CoreNodeOptions { RunLengthMax = 500, Adjust = settings => settings with { ReportsLogEnds = true, CallsMax = 1 } };
+        var options = new CoreNodeOptions { RunLengthMax = 500, Adjust = settings => settings with { ReportsLogEnds = true, CallsInFlight = 1 } };
         var fleet = new FleetNode(options: """, "offlineAfter": "12min" """, nodeOptions: options);
         fleet.Until(1_440).Node.Hold("availability").Hold("attempts");
         Wait(60_000);

@@ -111,7 +111,7 @@ public class OutcomeGroupTests
     {
         var options = new CoreNodeOptions
         {
-            Shards = Shards, CheckpointIntervalMs = 1_000, Adjust = settings => settings with { EnvelopeBytesMax = envelopeBytesMax },
+            Shards = Shards, CheckpointIdleMs = 1_000, Adjust = settings => settings with { EnvelopeBytesMax = envelopeBytesMax },
         };
         var node = new CoreNode(OneModule("\"retries\": 0, \"coalesce\": \"every\""), options).Module("m", call => respond(call));
         for (var value = 0; value < 3; value++)

@@ -145,7 +145,7 @@ public class WholeBatchTests
     [Fact]
     public void A_deadline_waits_for_a_lagging_shard_as_long_as_that_shard_makes_progress()
     {
-        var node = Start(OneModule(""" "batch": { "deadline": "5s" }"""), settings => settings with { CallsMax = 3 });
+        var node = Start(OneModule(""" "batch": { "deadline": "5s" }"""), settings => settings with { CallsInFlight = 3 });
         var count = Enumerable.Range(20, 20).First(offset => Murmur2.Partition($"METERS:0:{offset}", 2) != FarShard.Value);
         for (var value = 0; value < count; value++) node.Produce(Meters, Values(value, Far));
         node.Produce(Meters, Values(count, Near, Far));

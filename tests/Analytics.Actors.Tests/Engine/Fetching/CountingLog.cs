@@ -4,7 +4,6 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Fetching;
 using Analytics.Actors.Engine.Routing;
-using Analytics.Actors.Engine.Shards;
 using Analytics.Actors.Engine.Sources;
 using Analytics.Actors.Tests.Core.Pipeline;
 

@@ -75,7 +75,7 @@ public sealed class LookupBacklogTests
     [Fact]
     public void The_first_entries_follow_a_new_position_of_the_lookup()
     {
-        var node = Stopped(Sites, new CoreNodeOptions { Adjust = settings => settings with { CallsMax = 3, OutboxBytesMax = 2_000 } }).Hold("m");
+        var node = Stopped(Sites, new CoreNodeOptions { Adjust = settings => settings with { CallsInFlight = 3, OutboxBytesMax = 2_000 } }).Hold("m");
         for (var number = 0; number < 60; number++) node.Write("POWER", Sample(3 * number), timestampMs: Past + number);
         node.Write("POWER", Sample(1), timestampMs: Past + Minute);
         foreach (var (charger, station) in ((int, string)[])[(0, "X"), (1, "wrong"), (1, "right")])
@@ -111,7 +111,7 @@ public sealed class LookupBacklogTests
     public void Forwarded_items_keep_their_order_after_their_lookup_was_removed(int shards, bool keepsOtherLookup)
     {
         const string Other = """ "fixed": { "entries": { "S1": "X" } } """;
-        var options = new CoreNodeOptions { Shards = shards, RunLengthMax = 10, Adjust = settings => settings with { CallsMax = 5 } };
+        var options = new CoreNodeOptions { Shards = shards, RunLengthMax = 10, Adjust = settings => settings with { CallsInFlight = 5 } };
         var node = Stopped(Joined($$""" "sites": { "source": "CHARGERS" }, {{Other}} """, "sites", "fixed"), options).Hold("m");
         node.WriteHours();
         node.Restart();
@@ -137,7 +137,7 @@ public sealed class LookupBacklogTests
     [InlineData(3, true)]
     public void A_batch_waits_for_the_items_that_were_read_ahead_of_their_stations(int shards, bool removesLookup)
     {
-        var options = new CoreNodeOptions { Shards = shards, RunLengthMax = 10, Adjust = settings => settings with { CallsMax = 5 } };
+        var options = new CoreNodeOptions { Shards = shards, RunLengthMax = 10, Adjust = settings => settings with { CallsInFlight = 5 } };
         var node = Stopped(WithLists(Joined(""" "sites": { "entries": { "S1": "X" } } """, "sites")), options).Hold("m");
         node.WriteHours();
         node.Restart();
@@ -166,7 +166,7 @@ public sealed class LookupBacklogTests
                            "m": { "topics": ["PRICES", "READINGS"], "trigger": { "event": ["READINGS"] },
                                   "batch": { "kind": "window", "length": "1h", "deadline": "1s", "retention": "5s" }, "callTimeout": "5min" } } }
             """;
-        var node = Stopped(Keyed, new CoreNodeOptions { RunLengthMax = 10, Adjust = settings => settings with { CallsMax = 5 } });
+        var node = Stopped(Keyed, new CoreNodeOptions { RunLengthMax = 10, Adjust = settings => settings with { CallsInFlight = 5 } });
         node.Hold("m").WriteHours();
         node.Restart();
         // Each call takes three seconds, so the backlog lasts longer than a deadline waits for a stalled shard.
@@ -189,7 +189,7 @@ public sealed class LookupBacklogTests
             { "topics": { "COPY": { "source": "READINGS" }, "READINGS": { "fields": ["hour"] }, "PRICES": { "fields": ["price"] } },
               "modules": { "copy": { "topics": ["COPY"] }, "m": { "topics": ["PRICES", "READINGS"], "trigger": { "event": ["READINGS"] } } } }
             """;
-        var options = new CoreNodeOptions { RunLengthMax = 10, Adjust = settings => settings with { CallsMax = 5 } };
+        var options = new CoreNodeOptions { RunLengthMax = 10, Adjust = settings => settings with { CallsInFlight = 5 } };
         var node = Stopped(Joined(""" "sites": { "entries": { "S1": "X" } } """, "sites"), options).Hold("m");
         node.WriteHours();
         node.Restart();

@@ -19,7 +19,7 @@ public sealed class ShardReaderTests
     private readonly List<NodeEffect> effects = [];
     private CountingLog log = new() { End = 100 };
     private long nowMs = CoreNode.StartMs;
-    private NodeCore core = new(new NodeSettings { Shards = CountingLog.Settings with { ArrivalsMax = 2 }, Fetching = CountingLog.Limits });
+    private NodeCore core = new(new NodeSettings { Shards = CountingLog.Settings with { MailboxMessages = 2 }, Fetching = CountingLog.Limits });
     private SourceOpening opening = CountingLog.Open(0);
 
     [Fact]

@@ -212,7 +212,7 @@ public sealed class TimeOrderTests
             { "topics": { "PRICES": { {{prices}} "fields": ["price"] }, "READINGS": { {{readings}} "fields": ["hour"] }, "OTHER": {} },
               "modules": { "m": { "topics": ["PRICES", "READINGS"], "requires": "{{requires}}", "trigger": { "event": ["READINGS"] } },
                            "other": { "topics": ["OTHER"] } } }
-            """, new CoreNodeOptions { RunLengthMax = runLength, Adjust = settings => settings with { CallsMax = callsMax, CallBytesMax = bytesMax } });
+            """, new CoreNodeOptions { RunLengthMax = runLength, Adjust = settings => settings with { CallsInFlight = callsMax, CallBytes = bytesMax } });
 
     // Writes a price at every full hour and a reading every five minutes.
     private static void WriteHours(CoreNode node, Action<int>? afterReading = null)

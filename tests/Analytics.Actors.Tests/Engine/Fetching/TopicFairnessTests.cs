@@ -88,7 +88,7 @@ public sealed class TopicFairnessTests
             "slow": { "topics": ["METERS"], "coalesce": "every", "batch": "none" },
             "other": { "topics": ["PARAMS"], "coalesce": "every", "batch": "none" }
             """);
-        var options = new CoreNodeOptions { RunLengthMax = runLength, Adjust = settings => settings with { CallsMax = callsMax } };
+        var options = new CoreNodeOptions { RunLengthMax = runLength, Adjust = settings => settings with { CallsInFlight = callsMax } };
         return new CoreNode(pipeline, options).Hold("slow");
     }
 

@@ -28,7 +28,7 @@ public class ForecastLedgerTests(ITestOutputHelper output)
     {
         var random = new Random(seed);
         var pipeline = PipelineFiles.Valid(ForecastWorkload.Pipeline);
-        var node = new CoreNode(pipeline, new CoreNodeOptions { Shards = 2, Adjust = settings => settings with { StationsMax = 1 } }).Hold(Module);
+        var node = new CoreNode(pipeline, new CoreNodeOptions { Shards = 2, Adjust = settings => settings with { Entities = 1 } }).Hold(Module);
         List<LoadRow> rows = [.. ((string[])["A", "B", "C"]).SelectMany(station => Draw(random, station)).OrderBy(row => row.Number)];
         foreach (var row in rows)
         {

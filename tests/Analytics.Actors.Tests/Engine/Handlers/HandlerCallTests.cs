@@ -128,7 +128,7 @@ public class HandlerCallTests
     [InlineData(1_000, 600)]
     public void Pending_calls_and_their_results_cause_backpressure(int callsMax, int bytesMax)
     {
-        var options = new CoreNodeOptions { Adjust = settings => settings with { CallsMax = callsMax, OutboxBytesMax = bytesMax } };
+        var options = new CoreNodeOptions { Adjust = settings => settings with { CallsInFlight = callsMax, OutboxBytesMax = bytesMax } };
         var node = new CoreNode(Handled(), options).Hold(Handler);
         for (var number = 0; number < 20; number++) node.Produce(Meters, Values(number, "A"));
         node.Core.HasWaitingRuns(node.Shard.Id).ShouldBeTrue();

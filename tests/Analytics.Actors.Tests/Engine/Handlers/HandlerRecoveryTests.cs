@@ -39,7 +39,7 @@ public class HandlerRecoveryTests
     [Fact]
     public void The_handler_is_called_only_after_its_input_is_committed()
     {
-        var node = new CoreNode(Handled(), new CoreNodeOptions { CheckpointIntervalMs = 1_000 });
+        var node = new CoreNode(Handled(), new CoreNodeOptions { CheckpointIdleMs = 1_000 });
         var rows = 0;
         node.Module(Handler, call =>
         {

@@ -93,7 +93,7 @@ public class ConcurrentCoreTests
         var (store, nowMs) = (new MemoryCheckpointStore(StoreId), StartMs);
         var driver = new CoreDriver(settings.Pipeline, nowMs, new CoreDriverOptions
         {
-            Shards = Shards, Store = store, CheckpointIntervalMs = 100, Adjust = _ => settings, Called = call => digest.AppendData(call.Input.ToJson()),
+            Shards = Shards, Store = store, CheckpointIdleMs = 100, Adjust = _ => settings, Called = call => digest.AppendData(call.Input.ToJson()),
         });
         var offsets = new Dictionary<string, long>(StringComparer.Ordinal);
         foreach (var record in records)

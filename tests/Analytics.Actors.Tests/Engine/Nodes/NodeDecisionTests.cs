@@ -32,7 +32,7 @@ public class NodeDecisionTests
             Group = CoreNode.Group, ShardCount = 2, StoreId = "c0decafe0123",
             PartitionCounts = new Dictionary<string, int> { ["MODULE-OUTPUT-M"] = 32 } };
         core = new NodeCore(
-            new NodeSettings { Shards = settings, CheckpointIntervalMs = 1_000, UrgentIntervalMs = 10, ReleaseLimitMs = 5_000, RetryPauseMinMs = 200,
+            new NodeSettings { Shards = settings, CheckpointIdleMs = 1_000, CheckpointWaitingMs = 10, ReleaseLimitMs = 5_000, RetryPauseMinMs = 200,
                 RetryPauseMaxMs = 2_000, Seed = 5, UrgentIntervalMinMs = 5 });
         store.OpenAsync(CoreNode.Group, 2, default).AsTask().GetAwaiter().GetResult();
         sources = new SourceFeed(settings);

@@ -18,7 +18,7 @@ public class ReloadTests
     private readonly MemoryCheckpointStore store = new("c0decafe0123");
     private readonly List<NodeEffect> effects = [];
     private readonly NodeCore core = new(
-        new NodeSettings { Shards = Version(1), CheckpointIntervalMs = 1_000, UrgentIntervalMs = 10, ReleaseLimitMs = 5_000, RetryPauseMinMs = 200,
+        new NodeSettings { Shards = Version(1), CheckpointIdleMs = 1_000, CheckpointWaitingMs = 10, ReleaseLimitMs = 5_000, RetryPauseMinMs = 200,
             RetryPauseMaxMs = 2_000, Seed = 5 });
 
     public ReloadTests()

@@ -34,7 +34,7 @@ internal sealed class TimedExecutors
             Pipeline = PipelineFiles.Valid(pipeline), Group = "g", ShardCount = shards, StoreId = "c0decafe0123", ReportsLogEnds = true,
         };
         settings = adjust?.Invoke(settings) ?? settings;
-        cores = [.. Enumerable.Range(0, executors).Select(_ => new NodeCore(new NodeSettings { Shards = settings, UrgentIntervalMs = PauseMs }))];
+        cores = [.. Enumerable.Range(0, executors).Select(_ => new NodeCore(new NodeSettings { Shards = settings, CheckpointWaitingMs = PauseMs }))];
         sources = new SourceFeed(settings);
         var opened = sources.Open(Partition);
         Broadcast(() => opened, -1);

@@ -130,7 +130,7 @@ public class OutboxTests
     public void Outcomes_are_packed_into_envelopes_below_the_size_limit()
     {
         var node = new CoreNode(OneModule(),
-            new CoreNodeOptions { Shards = 2, CheckpointIntervalMs = 1_000, Adjust = settings => settings with { EnvelopeBytesMax = 1_000 } });
+            new CoreNodeOptions { Shards = 2, CheckpointIdleMs = 1_000, Adjust = settings => settings with { EnvelopeBytesMax = 1_000 } });
         node.Produce(Meters, Values(1, Enumerable.Range(0, 400).Select(number => $"S{number}").ToArray()));
         node.Advance(1_000);
         ((int)node.Upload("m")["station_count"]!).ShouldBe(400);

@@ -64,7 +64,7 @@ public class KeyedTests
     public void The_backlog_of_a_full_shard_does_not_starve_the_events_that_another_shard_forwards()
     {
         var node = new CoreNode(
-            Pipeline("\"batch\": \"record\"", isKeyed: true), new CoreNodeOptions { Shards = Shards, Adjust = settings => settings with { CallsMax = 1 } })
+            Pipeline("\"batch\": \"record\"", isKeyed: true), new CoreNodeOptions { Shards = Shards, Adjust = settings => settings with { CallsInFlight = 1 } })
             .Hold("m");
         var station = StationOf(1);
         for (var number = 0; number < 20; number++) Produce(node, 1, station, SmallPipelines.Values(number, station));
@@ -170,7 +170,7 @@ public class KeyedTests
     [Fact]
     public void A_full_shard_is_not_ready_for_a_partition_once_a_run_of_it_waits()
     {
-        var settings = Settings(isKeyed: true) with { CallsMax = 1 };
+        var settings = Settings(isKeyed: true) with { CallsInFlight = 1 };
         var core = new NodeCore(new NodeSettings { Shards = settings });
         List<NodeEffect> effects = [];
         var shard = Start(core, settings, effects, out var sources);

@@ -41,7 +41,7 @@ public sealed class BacklogRecoveryTests
                            "hourly": { "topics": ["METERS"], "trigger": { "window": "1h" } },
                            "other": { "topics": ["OTHER"], "batch": "none" },
                            "late": { "topics": ["ALARMS", "METERS", "PARAMS"], "trigger": { "event": ["ALARMS"] }, "batch": "none" } } }
-            """, new CoreNodeOptions { CheckpointIntervalMs = 5_000, Adjust = settings => Ordered.Adjust(settings) with { StationsMax = 0 } });
+            """, new CoreNodeOptions { CheckpointIdleMs = 5_000, Adjust = settings => Ordered.Adjust(settings) with { Entities = 0 } });
         node.Produce("METERS", """{"stationId":"S1","value":1}""");
         node.AdvanceWithEnds(6_000);
         node.Crash();

@@ -141,7 +141,7 @@ public sealed class BacklogReshardTests
     {
         var node = new CoreNode(pipeline, new CoreNodeOptions
         {
-            RunLengthMax = 10, Adjust = settings => settings with { ReportsLogEnds = true, CallBytesMax = callBytesMax },
+            RunLengthMax = 10, Adjust = settings => settings with { ReportsLogEnds = true, CallBytes = callBytesMax },
         });
         node.Crash();
         return node;

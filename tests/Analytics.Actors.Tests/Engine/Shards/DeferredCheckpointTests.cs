@@ -14,7 +14,7 @@ public sealed class DeferredCheckpointTests
     private const long IntervalMs = 1_000, DeferralMs = 30_000, StepMs = 250;
     private const int Shards = 8;
 
-    private static readonly CoreNodeOptions Options = new() { Shards = Shards, CheckpointIntervalMs = IntervalMs, DeferralMaxMs = DeferralMs };
+    private static readonly CoreNodeOptions Options = new() { Shards = Shards, CheckpointIdleMs = IntervalMs, CheckpointDeferMs = DeferralMs };
 
     // Only PARAMS triggers the module.
     private static readonly string Pipeline = With(""" "m": { "topics": ["METERS", "PARAMS"], "trigger": { "event": ["PARAMS"] }, "batch": "none" } """);
@@ -31,7 +31,7 @@ public sealed class DeferredCheckpointTests
 
         (int Checkpoints, int Positions) Count(long deferralMs)
         {
-            var node = Flowing(Options with { DeferralMaxMs = deferralMs });
+            var node = Flowing(Options with { CheckpointDeferMs = deferralMs });
             Flow(node, 4 * DeferralMs);
             return (node.Checkpoints.Count, node.Checkpoints.Sum(checkpoint => checkpoint.Positions.Count));
         }
@@ -91,7 +91,7 @@ public sealed class DeferredCheckpointTests
     [Fact]
     public void A_shard_near_its_limits_keeps_storing_its_positions()
     {
-        var node = Flowing(Options with { Adjust = settings => settings with { CallsMax = 4 } }).Hold("m");
+        var node = Flowing(Options with { Adjust = settings => settings with { CallsInFlight = 4 } }).Hold("m");
         node.Produce(Params, """[{"stationId":"S1","capacity":1}]""");
         Flow(node, 2 * IntervalMs);
         node.Checkpoints.Clear();
@@ -105,7 +105,7 @@ public sealed class DeferredCheckpointTests
     public void A_deferral_does_not_keep_more_stations_in_memory_than_the_limit()
     {
         const int Limit = 2, StationsPerInterval = (int)(IntervalMs / StepMs);
-        var node = Flowing(Options with { Shards = 1, Adjust = settings => settings with { StationsMax = Limit } });
+        var node = Flowing(Options with { Shards = 1, Adjust = settings => settings with { Entities = Limit } });
 
         for (var ms = 0L; ms < DeferralMs; ms += StepMs)
         {

@@ -75,7 +75,7 @@ public class DeliveryDefects
     {
         using var file = new DatabaseFile();
         var node = new CoreNode(OneModule("\"batch\": { \"kind\": \"record\", \"deadline\": \"1h\" }"),
-            new CoreNodeOptions { OpenStore = () => new SqliteCheckpointStore(file.Path), CheckpointIntervalMs = 1_000 }).Hold("m");
+            new CoreNodeOptions { OpenStore = () => new SqliteCheckpointStore(file.Path), CheckpointIdleMs = 1_000 }).Hold("m");
         node.Produce(Meters, Values(1, "S1", "S2"));
         node.Complete("m", "S2", Result("{}"));
         node.Advance(60_000);
@@ -106,7 +106,7 @@ public class DeliveryDefects
     {
         using var file = new DatabaseFile();
         var node = new CoreNode(PipelineFiles.DefaultConfiguration(),
-            new CoreNodeOptions { OpenStore = () => new SqliteCheckpointStore(file.Path), CheckpointIntervalMs = 1_000 });
+            new CoreNodeOptions { OpenStore = () => new SqliteCheckpointStore(file.Path), CheckpointIdleMs = 1_000 });
         node.Produce(Param, ParamsOf("1001"));
         node.Produce(Year, """{"calendar":[{"date":"2025-11-13","isHoliday":0,"isWeekend":1}]}""");
         node.Advance(20L * 24 * 3_600_000);

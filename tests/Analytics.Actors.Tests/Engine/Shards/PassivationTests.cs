@@ -10,7 +10,7 @@ public class PassivationTests
 {
     private const string Both = """ "m": { "topics": ["METERS", "PARAMS"], "requires": ["METERS"] } """;
 
-    private static CoreNodeOptions AtMost(int stations) => new() { Adjust = settings => settings with { StationsMax = stations, PassivateAfterMs = 5_000 } };
+    private static CoreNodeOptions AtMost(int stations) => new() { Adjust = settings => settings with { Entities = stations, PassivateAfterMs = 5_000 } };
 
     [Fact]
     public void Results_are_correct_with_more_stations_than_fit_in_memory()
@@ -152,7 +152,7 @@ public class PassivationTests
     {
         for (var sweeps = 1; sweeps <= 3; sweeps++)
         {
-            var node = new CoreNode(With(Both + timed), new CoreNodeOptions { CheckpointIntervalMs = 1_000 });
+            var node = new CoreNode(With(Both + timed), new CoreNodeOptions { CheckpointIdleMs = 1_000 });
             node.Produce(Params, """[{"stationId":"S1","capacity":5}]""");
             node.Advance(59_700);
             node.Produce(Params, """[{"stationId":"S2","capacity":6}]""");

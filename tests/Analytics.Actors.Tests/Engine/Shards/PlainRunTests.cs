@@ -100,8 +100,8 @@ public class PlainRunTests
     private static CoreNode NewNode(int runLength, int stations, int interval, int? stepSeed, IReadOnlySet<int> crashes) =>
         new CoreNode(Pipeline, new CoreNodeOptions
     {
-        Shards = Shards, RunLengthMax = runLength, Seed = stepSeed, CrashAtSteps = crashes, CheckpointIntervalMs = interval,
-        Adjust = settings => settings with { StationsMax = stations, PassivateAfterMs = 30_000 },
+        Shards = Shards, RunLengthMax = runLength, Seed = stepSeed, CrashAtSteps = crashes, CheckpointIdleMs = interval,
+        Adjust = settings => settings with { Entities = stations, PassivateAfterMs = 30_000 },
     }).Module("m", _ => CoreNode.Nothing);
 
     private static void Append(Random random, CoreNode keyed, CoreNode general)

@@ -39,7 +39,7 @@ public class RecoveryTimingTests
     [InlineData(true, true)]
     public void An_interval_is_not_delayed_by_a_clock_that_is_set_back(bool restarts, bool isPassivated)
     {
-        var options = new CoreNodeOptions { Adjust = settings => settings with { StationsMax = isPassivated ? 0 : 10 } };
+        var options = new CoreNodeOptions { Adjust = settings => settings with { Entities = isPassivated ? 0 : 10 } };
         var node = new CoreNode(OneModule(""" "trigger": { "interval": "30s" } """), options);
         node.Produce(Meters, Values(1, "A"));
         node.Calls.Clear();
@@ -82,7 +82,7 @@ public class RecoveryTimingTests
     [InlineData(10_000)]
     public void The_rows_of_passivated_stations_are_deleted_after_their_ttl(int stationsMax)
     {
-        var options = new CoreNodeOptions { Adjust = settings => settings with { PassivateAfterMs = 1_000, StationsMax = stationsMax } };
+        var options = new CoreNodeOptions { Adjust = settings => settings with { PassivateAfterMs = 1_000, Entities = stationsMax } };
         var node = new CoreNode(OneModule(topicOptions: """ "ttl": "1h" """), options);
         node.Produce(Meters, Values(1, [.. Enumerable.Range(1, 450).Select(number => $"S{number}")]));
         node.Advance(HourMs / 2);

@@ -96,7 +96,7 @@ public class StationAdminTests
     [Fact]
     public void A_paused_station_stays_paused_after_passivation_and_a_crash()
     {
-        var node = new CoreNode(With(Both), new CoreNodeOptions { Adjust = settings => settings with { StationsMax = 0, PassivateAfterMs = 1_000 } });
+        var node = new CoreNode(With(Both), new CoreNodeOptions { Adjust = settings => settings with { Entities = 0, PassivateAfterMs = 1_000 } });
         node.Produce(Meters, Values(1, "S1"));
         node.Advance(130_000);
         node.Shard.Stations.ShouldBeEmpty();
@@ -142,7 +142,7 @@ public class StationAdminTests
     [Fact]
     public void A_record_that_arrives_with_the_forget_command_recreates_the_station_in_the_same_checkpoint()
     {
-        var node = new CoreNode(With(Both), new CoreNodeOptions { CheckpointIntervalMs = 1_000 });
+        var node = new CoreNode(With(Both), new CoreNodeOptions { CheckpointIdleMs = 1_000 });
         node.Produce(Params, """[{"stationId":"S1","capacity":5}]""");
         node.Advance(2_000);
         var before = node.Checkpoints.Count;

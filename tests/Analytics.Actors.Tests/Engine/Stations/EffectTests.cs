@@ -119,7 +119,7 @@ public sealed class EffectTests
             { "topics": { "METERS": { "fields": ["kw"] }, "OTHER": {} },
               "modules": { "m": { "topics": ["METERS"] }, "tick": { "topics": ["METERS"], "trigger": { "interval": "1s" } },
                   "other": { "topics": ["OTHER"] } } }
-            """, new CoreNodeOptions { Adjust = settings => settings with { CallsMax = 3 } }).Hold("m");
+            """, new CoreNodeOptions { Adjust = settings => settings with { CallsInFlight = 3 } }).Hold("m");
         for (var number = 0; number < 20; number++) Write(node, "S1", number, Past + (number * Minute));
         node.Write("OTHER", """{"stationId":"S2"}""");
         node.Restart();

@@ -393,7 +393,7 @@ public class TriggerTests
     public void Pending_calls_end_when_their_module_is_disabled()
     {
         var before = With(""" "m": { "topics": ["METERS"] }, "n": { "topics": ["METERS"] } """);
-        var node = new CoreNode(before, new CoreNodeOptions { Adjust = settings => settings with { CallsMax = 3 } }).Hold("m");
+        var node = new CoreNode(before, new CoreNodeOptions { Adjust = settings => settings with { CallsInFlight = 3 } }).Hold("m");
         node.Produce(Meters, Values(1, "S1"));
         node.Produce(Meters, Values(2, "S1"));
         node.Produce(Meters, Values(3, "S1"));
@@ -419,7 +419,7 @@ public class TriggerTests
     [Fact]
     public void Reading_pauses_while_pending_calls_are_at_the_limit()
     {
-        var node = new CoreNode(OneModule(), new CoreNodeOptions { Adjust = settings => settings with { CallsMax = 2 } }).Hold("m");
+        var node = new CoreNode(OneModule(), new CoreNodeOptions { Adjust = settings => settings with { CallsInFlight = 2 } }).Hold("m");
         for (var value = 1; value <= 5; value++) node.Produce(Meters, Values(value, "S1"));
         node.Shard.Positions[new TopicPartition(Meters, 0)].Next.ShouldBe(2);
         for (var value = 1; value <= 5; value++) node.Complete("m", "S1", Result("{}"));
@@ -430,7 +430,7 @@ public class TriggerTests
     [Fact]
     public void Checkpoints_serialize_the_input_of_a_waiting_call_only_once()
     {
-        var node = new CoreNode(OneModule(), new CoreNodeOptions { CheckpointIntervalMs = 60_000 }).Hold("m");
+        var node = new CoreNode(OneModule(), new CoreNodeOptions { CheckpointIdleMs = 60_000 }).Hold("m");
         var text = new string('x', 50_000);
         void Produce(int number) => node.Produce(Meters, $$"""[{"stationId":"S1","value":"{{number}}{{text}}"}]""");
         long AllocatedByCheckpoint()

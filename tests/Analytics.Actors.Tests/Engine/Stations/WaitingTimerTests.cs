@@ -69,7 +69,7 @@ public sealed class WaitingTimerTests
             TimerKind.Grid => Build(Grid, """ "m": { "topics": ["METERS"] } """),
             _ => FleetNode.PipelineOf(""", "offlineAfter": "2min" """, "", ""),
         },
-        new CoreNodeOptions { StartMs = OcppFrames.OriginMs, Adjust = settings => settings with { ReportsLogEnds = true, StationsMax = residents } });
+        new CoreNodeOptions { StartMs = OcppFrames.OriginMs, Adjust = settings => settings with { ReportsLogEnds = true, Entities = residents } });
 
     private static void Write(CoreNode node, TimerKind kind, string station, long timeMs, int partition = 0) => node.Append(
         new TopicPartition(SourceOf(kind), partition), Encoding.UTF8.GetBytes(station),

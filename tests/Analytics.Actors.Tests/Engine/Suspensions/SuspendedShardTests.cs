@@ -103,7 +103,7 @@ public class SuspendedShardTests
     [Fact]
     public void A_shard_that_is_full_when_a_suspension_begins_reads_some_newer_records_for_the_probes()
     {
-        var node = new CoreNode(OneModule(), new CoreNodeOptions { Adjust = settings => settings with { CallsMax = 100 } }).Hold("m");
+        var node = new CoreNode(OneModule(), new CoreNodeOptions { Adjust = settings => settings with { CallsInFlight = 100 } }).Hold("m");
         for (var value = 0; value < 150; value++) node.Produce(Meters, Values(value, "S1"));
         var before = node.Shard.Calls.PendingCount;
         node.Send(Suspend);
@@ -115,7 +115,7 @@ public class SuspendedShardTests
     public void After_a_pause_of_reading_only_the_modules_that_lag_stay_delayed()
     {
         var pipeline = With(""" "m": { "topics": ["METERS"] }, "fast": { "topics": ["METERS"] }, "slow": { "topics": ["PARAMS"] } """);
-        var node = new CoreNode(pipeline, new CoreNodeOptions { Adjust = settings => settings with { CallsMax = 100 } })
+        var node = new CoreNode(pipeline, new CoreNodeOptions { Adjust = settings => settings with { CallsInFlight = 100 } })
             .Module("m", _ => Result("{}")).Module("fast", _ => Result("{}")).Hold("slow");
         node.Produce(Params, Values(1, "S1"));
         node.Send(Suspend);
@@ -130,7 +130,7 @@ public class SuspendedShardTests
     [Fact]
     public void The_deadlines_run_again_if_a_full_shard_waits_for_a_call_that_never_returns()
     {
-        var node = new CoreNode(OneModule(), new CoreNodeOptions { Adjust = settings => settings with { CallsMax = 5 } })
+        var node = new CoreNode(OneModule(), new CoreNodeOptions { Adjust = settings => settings with { CallsInFlight = 5 } })
             .Module("m", call => call.Station == "hangs" ? null : Result("{}"));
         node.Send(Suspend);
         for (var value = 0; value < 10; value++) node.Produce(Meters, Values(value, "hangs", "S2"));

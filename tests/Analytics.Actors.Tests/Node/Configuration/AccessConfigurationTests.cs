@@ -20,8 +20,8 @@ public class AccessConfigurationTests
         File.WriteAllText(file, $"{Token}-file\n");
         File.WriteAllText(folder.Node, File.ReadAllText(folder.Node).Replace("FILE", file, StringComparison.Ordinal));
         var options = folder.Valid();
-        options.Access.Tokens.Select(token => (token.Name, token.Right)).ShouldBe([("ops", Right.Admin), ("grafana", Right.Read)]);
-        options.Access.Tokens[1].Hash.ToArray().ShouldBe(AccessToken.HashOf($"{Token}-file"));
+        options.Access.Tokens.Select(token => (token.Name, token.Rights)).ShouldBe([("ops", Right.Steer), ("grafana", Right.Read)]);
+        options.Access.Tokens[1].Token.ToArray().ShouldBe(AccessToken.HashOf($"{Token}-file"));
         options.Access.ClusterToken!.Reveal().ShouldBe($"{Token}-nodes");
         options.Describe().ShouldContain("http.tokens: ***");
         options.Describe().ShouldNotContain("hunter2");
@@ -51,7 +51,7 @@ public class AccessConfigurationTests
               "metrics": { "host": "0.0.0.0", "open": true } }
             """);
         var access = folder.Valid(["ANALYTICS__Http__Tls__Clients__grafana=read"]).Access;
-        access.Tls!.Clients.ShouldBe(new Dictionary<string, Right> { ["ops"] = Right.Admin, ["grafana"] = Right.Read }, ignoreOrder: true);
+        access.Tls!.Clients.ShouldBe(new Dictionary<string, Right> { ["ops"] = Right.Steer, ["grafana"] = Right.Read }, ignoreOrder: true);
         access.IsOpen.ShouldBeFalse();
         access.IsMetricsOpen.ShouldBeTrue();
     }
@@ -93,11 +93,11 @@ public class AccessConfigurationTests
             """);
         var options = folder.Valid();
         var jwt = options.Access.Jwt.ShouldNotBeNull();
-        (jwt.Issuer, jwt.Audience, jwt.Key!.Reveal(), string.Join(' ', jwt.Claims), jwt.ReadValue, jwt.AdminValue)
+        (jwt.Issuer, jwt.Audience, jwt.Key!.Reveal(), string.Join(' ', jwt.Claims), jwt.Read, jwt.Steer)
             .ShouldBe(("https://login", "analytics", $"{Token}-{Token}", "scope scp roles", "analytics:read", "analytics:steer"));
         options.Access.IsOpen.ShouldBeFalse();
         options.Access.Cors!.Origins.Count.ShouldBe(2);
-        options.Access.RateLimit.ShouldBe(new RateLimitOptions(2.5, 5));
+        options.Access.RateLimit.ShouldBe(new RateLimitOptions { RequestsPerSecond = 2.5, Burst = 5 });
         foreach (var line in (string[])["http.jwt.issuer: https://login", "http.jwt.key: ***", "http.cors.credentials: true", "http.rateLimit.burst: 5"])
             options.Describe().ShouldContain(line);
         foreach (var printed in (string[])[options.Describe(), options.ToString()]) printed.ShouldNotContain("hunter2");

@@ -38,8 +38,8 @@ public class NodeConfigurationTests
     {
         var options =
             NodeConfiguration.Read(Path.Combine(PipelineFiles.Folder, "development.json"), new Dictionary<string, string>(), []).Options.ShouldNotBeNull();
-        options.Http.ShouldBe(new EndpointOptions("127.0.0.1", 8000));
-        options.Metrics.ShouldBe(new EndpointOptions("127.0.0.1", 8001));
+        options.Http.Endpoint.ShouldBe(new EndpointOptions("127.0.0.1", 8000));
+        options.Metrics.Endpoint.ShouldBe(new EndpointOptions("127.0.0.1", 8001));
         options.Store.Path.ShouldNotBeNull();
         File.Exists(options.Pipeline).ShouldBeTrue();
     }
@@ -78,12 +78,12 @@ public class NodeConfigurationTests
         (options.Group, options.Shards, options.MaxRecordBytes).ShouldBe(("analytics", 16, 16 * 1024 * 1024));
         options.NodeId.ShouldEndWith("-8000");
         options.Pipeline.ShouldBe(folder.In("pipeline.json"));
-        options.Checkpoint.ShouldBe(new CheckpointOptions { Idle = TimeSpan.FromSeconds(1), Waiting = TimeSpan.FromMilliseconds(20) });
-        options.Commit.ShouldBe(new CommitOptions { Interval = TimeSpan.FromSeconds(5) });
+        options.Checkpoint.ShouldBe(new CheckpointOptions { IdleMs = 1_000, WaitingMs = 20 });
+        options.CommitIntervalSeconds.ShouldBe(5);
         options.Limits.ShouldBe(new LimitOptions());
         options.Pools.ShouldBe(new Dictionary<string, int> { ["default"] = Environment.ProcessorCount });
-        options.Http.ShouldBe(new EndpointOptions("127.0.0.1", 8000));
-        options.Metrics.ShouldBe(new EndpointOptions("127.0.0.1", 8001));
+        options.Http.Endpoint.ShouldBe(new EndpointOptions("127.0.0.1", 8000));
+        options.Metrics.Endpoint.ShouldBe(new EndpointOptions("127.0.0.1", 8001));
         options.Log.ShouldBe(new LogOptions());
         options.StopDeadline.ShouldBe(TimeSpan.FromSeconds(30));
     }

@@ -26,7 +26,7 @@ public sealed class ApplicationConfigurationTests : IDisposable
               "Http": { "Tokens": [{ "Name": "ops", "Token": "0123456789abcdef", "Rights": "steer" }], "Tls": { "Certificate": "node.pem", "Key": "node.key" } } } }
             """);
         options.Kafka.BootstrapServers.ShouldBe("kafka:9092");
-        (options.Shards, options.MaxTimestampAhead).ShouldBe((8, TimeSpan.FromMinutes(1)));
+        (options.Shards, options.MaxTimestampAheadSeconds).ShouldBe((8, 60L));
         options.Store.Path.ShouldBe(Path.Combine(folder, "state.db"));
         options.Pipeline.ShouldBe(Path.Combine(folder, "analytics/pipeline.json"));
         options.Code.Folders.ShouldBe([Path.Combine(folder, "modules"), Path.Combine(folder, "more")]);

@@ -39,7 +39,7 @@ public sealed class GroupClaimTests : IDisposable
     {
         using var broker = LiveNode.StartBroker(LiveNode.Meters);
         var options = LiveNode.Options(broker.BootstrapServers, folder.FullName);
-        await using var node = new LiveNode(options with { Commit = options.Commit with { Interval = TimeSpan.FromSeconds(0.1) } }, LiveNode.Meters);
+        await using var node = new LiveNode(options with { CommitIntervalSeconds = 0.1 }, LiveNode.Meters);
         await node.StartAsync();
         GroupClaim? claim = null;
         await node.WaitUntilAsync("the group is claimed", async () =>

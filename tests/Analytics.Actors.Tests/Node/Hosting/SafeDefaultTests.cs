@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Modules.Workers.Output;
-using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting.Consuming;
 using Analytics.Actors.Tests.Node.Http;
 using Analytics.Actors.Tests.Tool.Cli;

@@ -44,16 +44,12 @@ public sealed class ClusterResponseTests : IDisposable
         LiveNode Make(string id)
         {
             var node = new LiveNode(
-                LiveNode.Options(broker.BootstrapServers, folder.FullName) with
+                LiveNode.Options(broker.BootstrapServers, folder.FullName).With(new AccessOptions
                 {
-                    NodeId = id,
-                    Access = new AccessOptions
-                    {
-                        Tokens = [AccessToken.Of("ops", Right.Admin, AdminToken), AccessToken.Of("grafana", Right.Read, ReadToken)],
-                        Jwt = issuer.Options,
-                        ClusterToken = new SecretText("cluster-0123456789abcdef"),
-                    },
-                },
+                    Tokens = [AccessToken.Of("ops", Right.Steer, AdminToken), AccessToken.Of("grafana", Right.Read, ReadToken)],
+                    Jwt = issuer.Options,
+                    ClusterToken = new SecretText("cluster-0123456789abcdef"),
+                }) with { NodeId = id },
                 pipeline, new TestModule("m", (_, _) => ModuleResult.Write(writer => writer.WriteBoolean("seen", true))));
             node.Http.DefaultRequestHeaders.Authorization =
                 new AuthenticationHeaderValue("Bearer", id == "node-1" ? issuer.Token("ops", "analytics:steer") : AdminToken);

@@ -8,7 +8,6 @@ using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Embedded;
 using Analytics.Actors.Modules.Code;
-using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Storage.Sqlite;
 using Analytics.Actors.Tests.Core.Pipeline;
 using Analytics.Actors.Tests.Tool.Cli;

@@ -153,7 +153,7 @@ public sealed class EngineTests : IDisposable
         var pipeline = PipelineFiles.Valid(SmallPipelines.OneModule());
         using var broker = LiveNode.StartBroker(pipeline);
         var access = AccessOptions.None with { Tokens = [AccessToken.Of("reader", Right.Read, "0123456789abcdef0123456789abcdef")] };
-        await using var node = new LiveNode(Options(broker.BootstrapServers) with { Access = access }, pipeline, Echo());
+        await using var node = new LiveNode(Options(broker.BootstrapServers).With(access), pipeline, Echo());
         await node.StartAsync();
         using var channel = GrpcChannel.ForAddress(node.Server.GrpcAddress!);
         var engine = new AnalyticsEngine.AnalyticsEngineClient(channel);
@@ -165,7 +165,7 @@ public sealed class EngineTests : IDisposable
     }
 
     private NodeOptions Options(string brokers) =>
-        LiveNode.Options(brokers, folder.FullName) with { Grpc = new GrpcOptions(new EndpointOptions("127.0.0.1", 0), true, CallsAtOnce) };
+        LiveNode.Options(brokers, folder.FullName) with { Grpc = new GrpcOptions { Port = 0, IsPortGiven = true, CallsAtOnce = CallsAtOnce } };
 
     private static TestModule Echo() =>
         new("m", (input, _) => ModuleResult.FromJson(System.Text.Encoding.UTF8.GetBytes($$"""{"value":{{input.GetElement("value").GetRawText()}}}""")));

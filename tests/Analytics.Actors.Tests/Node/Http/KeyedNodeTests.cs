@@ -136,7 +136,7 @@ public sealed class KeyedNodeTests : IDisposable
         var chosen = Pipeline(policy);
         // The internal topics are re-created with the broker, and must continue to be read.
         LiveNode New(EmbeddedBroker broker) => new(
-            LiveNode.Options(broker.BootstrapServers, folder.FullName) with { InternalOutOfRange = new(StartKind.Earliest) }, chosen, Module);
+            LiveNode.Options(broker.BootstrapServers, folder.FullName) with { InternalOutOfRange = StartKind.Earliest }, chosen, Module);
         using (var broker = LiveNode.StartBroker(chosen))
         await using (var node = New(broker))
         {

@@ -97,10 +97,10 @@ internal sealed class LiveNode : IAsyncDisposable
         Executors = 3,
         Store = new StoreOptions { Path = Path.Combine(folder, "node.db") },
         Pools = new Dictionary<string, int> { ["default"] = 4 },
-        Http = new EndpointOptions("127.0.0.1", 0),
-        Metrics = new EndpointOptions("127.0.0.1", 0),
+        Http = new() { Port = 0 },
+        Metrics = new() { Port = 0 },
         Cluster = ClusterOptions.Default with { Port = 0 },
-        StopDeadline = Waiting.Timeout,
+        StopDeadlineSeconds = Waiting.Timeout.TotalSeconds,
     };
 
     /// <summary>Returns a pipeline with all or some of the shipped topics, and the test's modules.</summary>
@@ -128,7 +128,7 @@ internal sealed class LiveNode : IAsyncDisposable
     /// <summary>Starts only a node's server, which is enough to test authorization.</summary>
     public static async Task<LiveNode> ListeningAsync(string folder, AccessOptions access)
     {
-        var node = new LiveNode(Options("127.0.0.1:9", folder) with { Access = access }, Meters);
+        var node = new LiveNode(Options("127.0.0.1:9", folder).With(access), Meters);
         await node.Server.StartAsync(CancellationToken.None);
         return node;
     }

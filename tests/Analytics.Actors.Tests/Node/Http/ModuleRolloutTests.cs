@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Kafka.Embedded;
 using Analytics.Actors.Modules.Code;
-using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tests.Core.Pipeline;
 using Analytics.Actors.Tests.Tool.Cli;
 

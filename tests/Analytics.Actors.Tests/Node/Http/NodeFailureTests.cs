@@ -186,8 +186,8 @@ public sealed class NodeFailureTests : IDisposable
         var port = ((IPEndPoint)taken.LocalEndpoint).Port;
         var options = LiveNode.Options(NoBroker, folder.FullName);
         options = key == "http"
-            ? options with { Http = new EndpointOptions("127.0.0.1", port) }
-            : options with { Metrics = new EndpointOptions("127.0.0.1", port) };
+            ? options with { Http = new() { Port = port } }
+            : options with { Metrics = new() { Port = port } };
         await using var node = new LiveNode(options, pipeline);
 
         var failure = await Should.ThrowAsync<EndpointUnavailableException>(() => node.Server.StartAsync(CancellationToken.None));
@@ -206,7 +206,12 @@ public sealed class NodeFailureTests : IDisposable
         using var kept = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         kept.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         var wanted = new EndpointOptions(host, ((IPEndPoint)kept.LocalEndPoint!).Port, OrAnyPort: true);
-        var options = LiveNode.Options(NoBroker, folder.FullName) with { Http = wanted, Metrics = wanted, Grpc = new GrpcOptions(wanted, true, 1) };
+        var options = LiveNode.Options(NoBroker, folder.FullName) with
+        {
+            Http = new() { Port = wanted.Port, OrAnyPort = true },
+            Metrics = new() { Port = wanted.Port, OrAnyPort = true },
+            Grpc = new() { Port = wanted.Port, OrAnyPort = true, IsPortGiven = true },
+        };
         await using LiveNode first = new(options, pipeline), second = new(options, pipeline);
         NodeServer[] servers = [first.Server, second.Server];
 
@@ -225,8 +230,7 @@ public sealed class NodeFailureTests : IDisposable
         // This address is reserved for documentation, so no machine has it.
         await using var node = new LiveNode(LiveNode.Options(NoBroker, folder.FullName) with
         {
-            Http = new EndpointOptions("192.0.2.1", 0),
-            Access = new AccessOptions { Tokens = [AccessToken.Of("ops", Right.Admin, "0123456789abcdef")] },
+            Http = new() { Host = "192.0.2.1", Port = 0, Tokens = [AccessToken.Of("ops", Right.Steer, "0123456789abcdef")] },
         }, pipeline);
         var failure = await Should.ThrowAsync<EndpointUnavailableException>(() => node.Server.StartAsync(CancellationToken.None));
         failure.Message.ShouldStartWith("http.host: value \"192.0.2.1\": is not an address of this machine");
@@ -236,7 +240,7 @@ public sealed class NodeFailureTests : IDisposable
     public async Task Localhost_can_be_combined_with_any_free_port()
     {
         var pipeline = LiveNode.Pipeline("""{ "load_prediction": { "topics": ["SCHEDULE-DEVICE-METER"] } }""");
-        await using var node = new LiveNode(LiveNode.Options(NoBroker, folder.FullName) with { Http = new EndpointOptions("localhost", 0) }, pipeline);
+        await using var node = new LiveNode(LiveNode.Options(NoBroker, folder.FullName) with { Http = new() { Host = "localhost", Port = 0 } }, pipeline);
         await node.Server.StartAsync(CancellationToken.None);
         node.Server.Address!.Port.ShouldBeGreaterThan(0);
         (await node.ReadAsync("/health"))["status"]!.GetValue<string>().ShouldBe("starting");

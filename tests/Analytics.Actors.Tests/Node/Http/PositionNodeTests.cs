@@ -82,7 +82,7 @@ public sealed class PositionNodeTests : IDisposable
             for (var station = 0; station < 25; station++) await platform.SendAsync(Meter, $$"""{"stationId": "S{{station}}", "meterPower": 2}""");
         }
 
-        var options = LiveNode.Options(newBroker.BootstrapServers, folder.FullName) with { InternalOutOfRange = new(StartKind.Earliest) };
+        var options = LiveNode.Options(newBroker.BootstrapServers, folder.FullName) with { InternalOutOfRange = StartKind.Earliest };
         await using var second = new LiveNode(options, pipeline, new TestModule("load_prediction", (_, _) => ModuleResult.Nothing));
         await second.StartAsync();
         await second.WaitReadyAsync();

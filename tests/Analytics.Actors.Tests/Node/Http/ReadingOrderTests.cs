@@ -86,7 +86,7 @@ public sealed class ReadingOrderTests : IDisposable
     private async Task<LiveNode> StartedAsync(TimeSpan? stopDeadline = null)
     {
         var options = LiveNode.Options(broker.BootstrapServers, folder.FullName);
-        var node = new LiveNode(stopDeadline is { } limit ? options with { StopDeadline = limit, Executors = 1 } : options, pipeline);
+        var node = new LiveNode(stopDeadline is { } limit ? options with { StopDeadlineSeconds = limit.TotalSeconds, Executors = 1 } : options, pipeline);
         await node.StartAsync();
         await node.WaitReadyAsync();
         return node;

@@ -93,7 +93,7 @@ public sealed class TraceTests : IDisposable
         var pipeline = PipelineFiles.Valid(SmallPipelines.OneModule());
         using var broker = LiveNode.StartBroker(pipeline);
         await using var node = new LiveNode(
-            LiveNode.Options(broker.BootstrapServers, folder) with { Grpc = new GrpcOptions(new EndpointOptions("127.0.0.1", 0), true, 2) }, pipeline,
+            LiveNode.Options(broker.BootstrapServers, folder) with { Grpc = new GrpcOptions { Port = 0, IsPortGiven = true, CallsAtOnce = 2 } }, pipeline,
             new TestModule("m", (_, _) => ModuleResult.Write(writer => writer.WriteString("seen", Activity.Current?.Id))));
         await node.StartAsync();
         await node.WaitReadyAsync();

@@ -2,7 +2,6 @@ using System.Text;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Engine.Handlers;
 using Analytics.Actors.Modules.Code;
-using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Tests.Core.Pipeline;
 using Analytics.Actors.Tests.Node.Workers;
 using Google.Protobuf;

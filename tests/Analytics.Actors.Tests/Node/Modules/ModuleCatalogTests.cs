@@ -1,5 +1,4 @@
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Samples;
 using Analytics.Actors.Tests.Core.Modules;

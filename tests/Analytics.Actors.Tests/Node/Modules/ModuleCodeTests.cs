@@ -4,7 +4,6 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Modules.Code.Services;
-using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Tests.Core.Modules;
 

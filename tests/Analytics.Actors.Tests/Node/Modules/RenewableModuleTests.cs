@@ -1,7 +1,6 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Modules.Workers;
-using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Tests.Core.Pipeline;
 using Analytics.Actors.Tests.Engine;
 

@@ -91,5 +91,5 @@ public sealed class FleetNotifierTests
             new(new NodeFacade(node.Host), node.Host.Context.Dependencies.Store, node.Host.Context.Dependencies.Logging);
     }
 
-    private static NotificationOptions Fast(NotificationOptions target) => target with { IntervalMs = 1_000 };
+    private static NotificationOptions Fast(NotificationOptions target) => target with { Interval = TimeSpan.FromSeconds(1) };
 }

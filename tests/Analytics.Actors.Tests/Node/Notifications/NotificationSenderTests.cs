@@ -73,7 +73,7 @@ public sealed class NotificationSenderTests : IAsyncLifetime
     public async Task The_json_format_is_signed_and_uses_the_credentials_of_the_url()
     {
         var key = new SecretText($"whsec_{Convert.ToBase64String(new byte[24])}");
-        await SendAsync(server.Target() with { SigningKey = key, Url = new SecretText(server.Url.Replace("//", "//me:a%40b@")) }, "CP1");
+        await SendAsync(server.Target() with { Secret = key, Url = new SecretText(server.Url.Replace("//", "//me:a%40b@")) }, "CP1");
         var request = server.Accepted.All.Single();
         request.Body.ShouldBe($$$"""
             {"type":"fleet.changed","timestamp":"2025-05-01T08:00:00Z","data":{"title":"1 connector is down","down_count":1,"recovered_count":0,
@@ -212,7 +212,7 @@ public sealed class NotificationSenderTests : IAsyncLifetime
     public async Task DisposeAsync() => await server.DisposeAsync();
 
     private static NotificationOptions MailTarget(string address, params string[] to) =>
-        new("mail", new SecretText(address), NotificationFormat.Mail) { From = "fleet@example.com", To = to };
+        new() { Name = "mail", Url = new SecretText(address), Format = NotificationFormat.Mail, From = "fleet@example.com", To = to };
 
     private Task SendAsync(NotificationOptions target, params string[] stations) =>
         NotificationSender.SendAsync(target, NotificationOf(target, stations), time, default);

@@ -58,7 +58,7 @@ internal sealed class WebhookServer : IAsyncDisposable
     }
 
     public NotificationOptions Target(NotificationFormat format = NotificationFormat.Json, string name = "ops") =>
-        new(name, new SecretText(Url), format);
+        new() { Name = name, Url = new SecretText(Url), Format = format };
 
     public void Fail(int status, string body = "", params (string Name, string Value)[] headers) => Respond = context =>
     {

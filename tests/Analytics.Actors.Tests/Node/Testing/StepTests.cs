@@ -1,5 +1,4 @@
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Testing;
 using Analytics.Actors.Node.Tracing;

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Modules.Workers;
-using Analytics.Actors.Node.Configuration;
 using static Analytics.Actors.Tests.Node.Workers.ModuleFolder;
 
 namespace Analytics.Actors.Tests.Node.Workers;

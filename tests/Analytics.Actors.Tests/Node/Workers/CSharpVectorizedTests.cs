@@ -1,6 +1,5 @@
 using System.Text.Json;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Testing;
 

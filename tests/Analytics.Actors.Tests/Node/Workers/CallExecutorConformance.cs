@@ -3,7 +3,6 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Modules.Pool;
-using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Tests.Kafka;
 using static Analytics.Actors.Tests.Node.Workers.WorkerGroupTests;
 

@@ -1,6 +1,5 @@
 using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Modules.Workers;
-using Analytics.Actors.Node.Modules;
 using static Analytics.Actors.Tests.Node.Workers.ModuleFolder;
 
 namespace Analytics.Actors.Tests.Node.Workers;

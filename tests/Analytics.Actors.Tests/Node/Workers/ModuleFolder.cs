@@ -5,8 +5,6 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Modules.Workers;
-using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Node.Modules;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Analytics.Actors.Tests.Node.Workers;

@@ -2,8 +2,6 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Modules.Workers;
-using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Node.Modules;
 using static Analytics.Actors.Tests.Node.Workers.ModuleFolder;
 
 namespace Analytics.Actors.Tests.Node.Workers;

@@ -3,8 +3,6 @@ using System.Runtime.Versioning;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Modules.Workers;
-using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Node.Modules;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Analytics.Actors.Tests.Node.Workers;

@@ -5,8 +5,6 @@ using System.Text.Json.Nodes;
 using Analytics.Actors.Charging;
 using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Modules.Workers;
-using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Node.Modules;
 using Microsoft.Extensions.Logging;
 
 namespace Analytics.Actors.Tests.Node.Workers;

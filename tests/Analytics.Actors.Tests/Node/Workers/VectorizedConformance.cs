@@ -4,7 +4,6 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Modules.Pool;
-using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Tests.Kafka;
 
 namespace Analytics.Actors.Tests.Node.Workers;

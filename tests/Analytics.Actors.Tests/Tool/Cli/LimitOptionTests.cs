@@ -1,7 +1,3 @@
-using System.CommandLine;
-using Analytics.Actors.Tool.Cli;
-using Analytics.Actors.Workshop;
-
 namespace Analytics.Actors.Tests.Tool.Cli;
 
 /// <summary>Checks that "how many" is <c>--limit</c> in every command.</summary>

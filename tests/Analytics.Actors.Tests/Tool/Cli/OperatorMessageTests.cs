@@ -18,7 +18,7 @@ public sealed class OperatorMessageTests
         listener.Start();
         var port = ((IPEndPoint)listener.LocalEndpoint).Port;
         using var broker = LiveNode.StartBroker(LiveNode.Meters);
-        var grpc = new GrpcOptions(new EndpointOptions("127.0.0.1", port), IsPortGiven: false, CallsAtOnce: 1);
+        var grpc = new GrpcOptions { Port = port, IsPortGiven = false };
         await using var node = new LiveNode(LiveNode.Options(broker.BootstrapServers, files.PathOf("")) with { Grpc = grpc }, LiveNode.Meters);
         await node.Server.StartAsync(CancellationToken.None);
 

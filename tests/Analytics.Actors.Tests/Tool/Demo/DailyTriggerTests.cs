@@ -7,7 +7,6 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Tests.Core.Pipeline;
 using Analytics.Actors.Tool.Demo;

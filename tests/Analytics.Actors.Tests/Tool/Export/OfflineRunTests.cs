@@ -3,7 +3,6 @@ using Analytics.Actors.Charging;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Modules.Code;
-using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tool.Export;

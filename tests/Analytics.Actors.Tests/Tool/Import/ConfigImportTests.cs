@@ -49,7 +49,7 @@ public sealed class ConfigImportTests : IDisposable
         node.Kafka.BootstrapServers.ShouldBe("a:9092,b:9092");
         node.Kafka.Consumer["fetch.wait.max.ms"].ShouldBe("100");
         node.Kafka.Producer["linger.ms"].ShouldBe("5");
-        node.Commit.Interval.TotalSeconds.ShouldBe(2.5);
+        node.CommitIntervalSeconds.ShouldBe(2.5);
         node.Group.ShouldNotBe("old");
         File.ReadAllText(NodeFile).ShouldNotContain("geheim");
 

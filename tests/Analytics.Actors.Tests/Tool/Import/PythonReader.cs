@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Modules.Code;
-using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tool.Import;
 
 namespace Analytics.Actors.Tests.Tool.Import;

@@ -1,7 +1,6 @@
 using System.Text;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Modules.Code;
-using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tests.Core.Pipeline;

@@ -7,7 +7,6 @@ using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
 using Analytics.Actors.Node.Http;
 using Analytics.Actors.Node.Http.Administration;
-using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Tool.Authoring;
 using Analytics.Actors.Tool.RecordFiles;
 using Analytics.Actors.Tool.Reporting;

@@ -124,7 +124,7 @@ public class TableChangeTests
     [Fact]
     public void A_truncation_clears_only_its_own_table_and_reaches_passivated_stations()
     {
-        var rig = new TableRig(Table, options: new CoreNodeOptions { Shards = 2, Adjust = settings => settings with { StationsMax = 1 } });
+        var rig = new TableRig(Table, options: new CoreNodeOptions { Shards = 2, Adjust = settings => settings with { Entities = 1 } });
         for (var id = 1; id <= 8; id++) rig.Insert($$"""{"id":{{id}}}""", Row(id, $"S{id}"));
         rig.Send(null, Change("t", null, null, table: "other"));
         rig.Windows().Count.ShouldBe(8);

@@ -48,7 +48,7 @@ public class TableProperties
             var options = new CoreNodeOptions
             {
                 Shards = 3, Seed = seed, CrashAtSteps = new HashSet<int> { random.Next(400), random.Next(400) },
-                Adjust = settings => settings with { StationsMax = seed % 2 == 0 ? 1 : 1_000 },
+                Adjust = settings => settings with { Entities = seed % 2 == 0 ? 1 : 1_000 },
             };
             var changed = new TableRig($""" "unwrap": "{encoder.Unwrap}", {Declarations[declaration]} """, options: options);
             for (var count = random.Next(1, 50); count > 0; count--)

@@ -15,7 +15,7 @@ public sealed class DeploymentAccessTests : IAsyncLifetime
 
     private static readonly AccessOptions Access = new()
     {
-        Tokens = [AccessToken.Of("ops", Right.Admin, Steer), AccessToken.Of("ci", Right.Deploy, Deploy)], ClusterToken = new SecretText(Peer),
+        Tokens = [AccessToken.Of("ops", Right.Steer, Steer), AccessToken.Of("ci", Right.Deploy, Deploy)], ClusterToken = new SecretText(Peer),
     };
 
     private readonly DeploymentCluster cluster = new();
@@ -36,8 +36,8 @@ public sealed class DeploymentAccessTests : IAsyncLifetime
     [Fact]
     public async Task Write_access_cannot_deploy_and_cannot_activate_a_stored_archive()
     {
-        var one = await cluster.StartAsync(options => options with { Access = Access });
-        await LiveNode.WaitBalancedAsync(one, await cluster.StartAsync(options => options with { Access = Access }));
+        var one = await cluster.StartAsync(options => options.With(Access));
+        await LiveNode.WaitBalancedAsync(one, await cluster.StartAsync(options => options.With(Access)));
         one.Http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", Steer);
         // Packing would fail, so the refusal shows that the right is checked first.
         File.Delete(cluster.PathOf("modules/meter.py"));
@@ -80,7 +80,7 @@ public sealed class DeploymentAccessTests : IAsyncLifetime
     [Fact]
     public async Task A_bad_upload_is_refused_and_changes_nothing()
     {
-        await cluster.StartAsync(options => options with { Access = Access });
+        await cluster.StartAsync(options => options.With(Access));
         var good = ZipFiles.Of(("a.py", "pass"));
         foreach (var (content, status, text) in new (HttpContent, int, string)[]
         {
@@ -102,7 +102,7 @@ public sealed class DeploymentAccessTests : IAsyncLifetime
     [Fact]
     public async Task Only_the_body_of_an_upload_is_left_out_of_the_audit_log()
     {
-        await cluster.StartAsync(options => options with { Access = Access });
+        await cluster.StartAsync(options => options.With(Access));
         await PostAsync("modules/skip", Steer, new StringContent("""{"module": "target", "by": "anna"}""", Encoding.UTF8, "application/grpc"));
         cluster.Node.Log.Of("Steered").ShouldHaveSingleItem().ShouldContain("target");
     }

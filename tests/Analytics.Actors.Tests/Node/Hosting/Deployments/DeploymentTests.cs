@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Modules.Workers;
-using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tests.Node.Http;
 
 namespace Analytics.Actors.Tests.Node.Hosting.Deployments;

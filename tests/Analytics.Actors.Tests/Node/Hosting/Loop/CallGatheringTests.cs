@@ -3,7 +3,6 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Modules.Pool;
-using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Tests.Core.Pipeline;
 using Analytics.Actors.Tests.Engine;
 using Analytics.Actors.Tests.Node.Workers;

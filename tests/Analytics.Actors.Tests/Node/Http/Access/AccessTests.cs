@@ -58,10 +58,10 @@ public sealed class AccessTests : IDisposable
             ("another scheme", null, HttpStatusCode.Unauthorized, $"Basic {AdminToken}", null),
             ("a wrong token with a certificate", null, HttpStatusCode.Unauthorized, $"Bearer {WrongToken}", admin),
             ("the token to read", Right.Read, HttpStatusCode.Forbidden, $"Bearer {ReadToken}", null),
-            ("the token to steer", Right.Admin, HttpStatusCode.Forbidden, $"Bearer {AdminToken}", null),
-            ("the cluster's token", Right.Admin, HttpStatusCode.Forbidden, $"bearer {ClusterToken}", null),
+            ("the token to steer", Right.Steer, HttpStatusCode.Forbidden, $"Bearer {AdminToken}", null),
+            ("the cluster's token", Right.Steer, HttpStatusCode.Forbidden, $"bearer {ClusterToken}", null),
             ("a certificate to read", Right.Read, HttpStatusCode.Forbidden, null, reader),
-            ("a certificate to steer", Right.Admin, HttpStatusCode.Forbidden, null, admin),
+            ("a certificate to steer", Right.Steer, HttpStatusCode.Forbidden, null, admin),
             ("a certificate without rights", null, HttpStatusCode.Forbidden, null, stranger),
         ];
         var routes = node.Server.Routes.OfType<RouteEndpoint>().ToList();
@@ -76,8 +76,8 @@ public sealed class AccessTests : IDisposable
                 var path = route.RoutePattern.RawText!.Replace("{id}", "1-1", StringComparison.Ordinal).Replace("{**id}", "17", StringComparison.Ordinal);
                 var method = route.Metadata.GetMetadata<HttpMethodMetadata>().ShouldNotBeNull(path).HttpMethods.ShouldHaveSingleItem();
                 route.Metadata.GetMetadata<RequiredRight>()
-                    .ShouldNotBeNull($"{method} {path} says nothing of the right that it needs: add .Needs(Right.Read) or .Needs(Right.Admin)");
-                var needed = OpenRoutes.Contains(path) || path.EndsWith(".js", StringComparison.Ordinal) ? (Right?)null : method == "GET" || ReadByPost.Contains(path) ? Right.Read : Right.Admin;
+                    .ShouldNotBeNull($"{method} {path} says nothing of the right that it needs: add .Needs(Right.Read) or .Needs(Right.Steer)");
+                var needed = OpenRoutes.Contains(path) || path.EndsWith(".js", StringComparison.Ordinal) ? (Right?)null : method == "GET" || ReadByPost.Contains(path) ? Right.Read : Right.Steer;
                 if (DeployRoutes.Contains(path) || (path is "/api/v1/modules/prepare" or "/api/v1/modules/compare" && name != "the cluster's token")) needed = Right.Deploy;
                 var what = $"{method} {path} by {name}";
                 var isAllowed = needed is null || right >= needed;
@@ -247,14 +247,14 @@ public sealed class AccessTests : IDisposable
     [InlineData("127.0.0.1", "::", "metrics.host")]
     public async Task Beyond_loopback_a_node_without_credentials_does_not_start(string api, string metrics, string key)
     {
-        var options = LiveNode.Options("127.0.0.1:9", folder.FullName) with { Http = new EndpointOptions(api, 0), Metrics = new EndpointOptions(metrics, 0) };
+        var options = LiveNode.Options("127.0.0.1:9", folder.FullName) with { Http = new() { Host = api, Port = 0 }, Metrics = new() { Host = metrics, Port = 0 } };
         await using var node = new LiveNode(options, LiveNode.Meters);
         var refused = await Should.ThrowAsync<EndpointUnavailableException>(() => node.Server.StartAsync(CancellationToken.None));
         refused.Message.ShouldStartWith($"{key}: value ");
         refused.Message.ShouldContain("set \"http.tokens\"");
         node.Server.Address.ShouldBeNull();
 
-        await using var known = new LiveNode(options with { Access = Tokens() }, LiveNode.Meters);
+        await using var known = new LiveNode(options.With(Tokens()), LiveNode.Meters);
         await known.Server.StartAsync(CancellationToken.None);
         known.Log.All.ShouldContain(line => line.Contains("unencrypted", StringComparison.Ordinal) == (api == "0.0.0.0"));
     }
@@ -272,7 +272,7 @@ public sealed class AccessTests : IDisposable
     {
         var missing = Path.Combine(folder.FullName, "none.pem");
         await using var node =
-            new LiveNode(Options(new AccessOptions { Tls = new TlsOptions(missing, missing, null, new Dictionary<string, Right>()) }), LiveNode.Meters);
+            new LiveNode(Options(new AccessOptions { Tls = new TlsOptions { Certificate = missing, Key = missing } }), LiveNode.Meters);
         (await Should.ThrowAsync<EndpointUnavailableException>(() => node.Server.StartAsync(CancellationToken.None))).Message.ShouldStartWith(
             $"http.tls.certificate: value \"{missing}");
     }
@@ -294,7 +294,7 @@ public sealed class AccessTests : IDisposable
 
     private AccessOptions Tokens() => new()
     {
-        Tokens = [AccessToken.Of("grafana", Right.Read, ReadToken), AccessToken.Of("ops", Right.Admin, AdminToken)],
+        Tokens = [AccessToken.Of("grafana", Right.Read, ReadToken), AccessToken.Of("ops", Right.Steer, AdminToken)],
         ClusterToken = new SecretText(ClusterToken),
     };
 
@@ -302,10 +302,14 @@ public sealed class AccessTests : IDisposable
     {
         var (certificate, key) = authority.Server();
         return access with { Tls =
-            new TlsOptions(certificate, key, authority.Pem, new Dictionary<string, Right> { ["reader"] = Right.Read, ["steerer"] = Right.Admin }) };
+            new TlsOptions
+            {
+                Certificate = certificate, Key = key, ClientCa = authority.Pem,
+                Clients = new Dictionary<string, Right> { ["reader"] = Right.Read, ["steerer"] = Right.Steer },
+            } };
     }
 
-    private NodeOptions Options(AccessOptions access) => LiveNode.Options("127.0.0.1:9", folder.FullName) with { Access = access };
+    private NodeOptions Options(AccessOptions access) => LiveNode.Options("127.0.0.1:9", folder.FullName).With(access);
 
     /// <summary>Starts only the node's server, so authorized callers get the response that the node is starting.</summary>
     private Task<LiveNode> StartAsync(AccessOptions access) => LiveNode.ListeningAsync(folder.FullName, access);

@@ -30,7 +30,7 @@ public sealed class JwtTests : IDisposable
     [Fact]
     public async Task A_token_grants_the_rights_in_its_claims_and_commands_are_recorded_under_its_subject()
     {
-        await using var node = await StartAsync(new AccessOptions { Jwt = issuer.Options, Tokens = [AccessToken.Of("ops", Right.Admin, OpsToken)] });
+        await using var node = await StartAsync(new AccessOptions { Jwt = issuer.Options, Tokens = [AccessToken.Of("ops", Right.Steer, OpsToken)] });
         (HttpStatusCode Read, HttpStatusCode Admin) none = (HttpStatusCode.Forbidden, HttpStatusCode.Forbidden), read =
             (HttpStatusCode.OK, HttpStatusCode.Forbidden), admin = (HttpStatusCode.OK, HttpStatusCode.BadRequest);
         (string Token, (HttpStatusCode, HttpStatusCode) Expected)[] callers =
@@ -61,7 +61,7 @@ public sealed class JwtTests : IDisposable
     [Trait("Tier", "Gate")]
     public async Task Roles_are_read_from_the_configured_claim()
     {
-        using var nested = new Authorizer(new AccessOptions { Jwt = issuer.Options with { Claims = ["realm_access.roles"], AdminValue = "operator" } },
+        using var nested = new Authorizer(new AccessOptions { Jwt = issuer.Options with { Claim = "realm_access.roles", Steer = "operator" } },
             new LogLines(), TimeProvider.System);
         async Task<int> StatusAsync(JsonNode access) => (await DecideAsync(nested, issuer.Token("eva", "operator", ("realm_access", access)))).Status;
         (await StatusAsync(new JsonObject { ["roles"] = new JsonArray("viewer", "operator") })).ShouldBe(200);
@@ -139,7 +139,7 @@ public sealed class JwtTests : IDisposable
         var (server, address) = await TestIssuer.PublishAsync(() => published);
         await using var _ = server;
         await using var node = await StartAsync(
-            new AccessOptions { Jwt = issuer.Options with { Key = null, Jwks = address }, Tokens = [AccessToken.Of("ops", Right.Admin, OpsToken)] });
+            new AccessOptions { Jwt = issuer.Options with { Key = null, Jwks = address }, Tokens = [AccessToken.Of("ops", Right.Steer, OpsToken)] });
         (await StatusAsync(node)).ShouldBe(HttpStatusCode.ServiceUnavailable);
         (await StatusAsync(node)).ShouldBe(HttpStatusCode.ServiceUnavailable);
         using (var other = await SendAsync(node, "GET", "/api/v1", OpsToken)) other.StatusCode.ShouldBe(HttpStatusCode.OK);
@@ -195,13 +195,13 @@ public sealed class JwtTests : IDisposable
               "http": { "jwt": { "issuer": "i", "audience": "a", "key": "{{new string('k', 40)}}"{{keys}} } } }
             """);
         var read = NodeConfiguration.Read(file, new Dictionary<string, string>(), []).Require().Access.Jwt!;
-        var options = issuer.Options with { AdminValue = read.AdminValue, DeployValue = read.DeployValue };
+        var options = issuer.Options with { Steer = read.Steer, Deploy = read.Deploy };
         using var authorizer = new Authorizer(new AccessOptions { Jwt = options }, new LogLines(), TimeProvider.System);
         AccessOptions.Name((await DecideAsync(authorizer, issuer.Token("eva", scope))).Caller!.Right!.Value).ShouldBe(right);
     }
 
     private static async Task<AccessDecision> DecideAsync(Authorizer authorizer, string token) =>
-        await authorizer.DecideAsync(new Credentials(new StringValues($"Bearer {token}"), null, IPAddress.Loopback), Right.Admin, true, CancellationToken.None);
+        await authorizer.DecideAsync(new Credentials(new StringValues($"Bearer {token}"), null, IPAddress.Loopback), Right.Steer, true, CancellationToken.None);
 
     private async Task<HttpStatusCode> StatusAsync(LiveNode node)
     {

@@ -35,7 +35,7 @@ internal sealed class TestIssuer : IDisposable
 
     /// <summary>The node options that accept this issuer's tokens by its public key.</summary>
     public JwtOptions Options =>
-        new(Name, Audience, new SecretText(PublicPem), null, JwtOptions.DefaultClaims, JwtOptions.DefaultRead, JwtOptions.DefaultAdmin);
+        new() { Issuer = Name, Audience = Audience, Key = new SecretText(PublicPem) };
 
     /// <summary>Returns node options that accept this issuer's tokens by a JWKS file.</summary>
     public JwtOptions WithFile()

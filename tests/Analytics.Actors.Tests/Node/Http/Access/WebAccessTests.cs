@@ -18,7 +18,7 @@ public sealed class WebAccessTests : IDisposable
 
     private static readonly AccessOptions Known = new()
     {
-        Tokens = [AccessToken.Of("ops", Right.Admin, OpsToken), AccessToken.Of("eva", Right.Read, EvaToken)],
+        Tokens = [AccessToken.Of("ops", Right.Steer, OpsToken), AccessToken.Of("eva", Right.Read, EvaToken)],
         ClusterToken = new SecretText(ClusterToken),
     };
 
@@ -31,7 +31,7 @@ public sealed class WebAccessTests : IDisposable
     [InlineData(true)]
     public async Task Only_the_configured_origins_may_read_and_run_commands(bool credentials)
     {
-        await using var node = await StartAsync(Known with { Cors = new OriginOptions([Console], credentials) });
+        await using var node = await StartAsync(Known with { Cors = new OriginOptions { Origins = [Console], Credentials = credentials } });
         // The browser first sends a preflight request without a token.
         using (var preflight = await SendAsync(node, "OPTIONS", "/api/v1/positions", null, Console, ("Access-Control-Request-Method", "POST"),
             ("Access-Control-Request-Headers", "authorization,content-type")))
@@ -74,7 +74,7 @@ public sealed class WebAccessTests : IDisposable
     public async Task The_rate_limit_of_one_caller_does_not_affect_other_callers()
     {
         // The bucket gains one token in 1,000 seconds, so it does not refill during the test.
-        await using var node = await StartAsync(Known with { RateLimit = new RateLimitOptions(0.001, 3) });
+        await using var node = await StartAsync(Known with { RateLimit = new RateLimitOptions { RequestsPerSecond = 0.001, Burst = 3 } });
         async Task<IReadOnlyList<int>> AskAsync(string? token, int times, string path = "/api/v1")
         {
             List<int> statuses = [];
@@ -109,7 +109,7 @@ public sealed class WebAccessTests : IDisposable
     [Fact]
     public async Task A_limited_caller_may_retry_later_and_nodes_without_a_token_are_never_limited()
     {
-        await using var node = await StartAsync(new AccessOptions { RateLimit = new RateLimitOptions(1, 1) });
+        await using var node = await StartAsync(new AccessOptions { RateLimit = new RateLimitOptions { RequestsPerSecond = 1, Burst = 1 } });
         async Task<HttpStatusCode> AskAsync(string path)
         {
             using var response = await SendAsync(node, "GET", path, null);

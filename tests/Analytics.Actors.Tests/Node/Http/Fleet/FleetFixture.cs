@@ -57,7 +57,7 @@ internal sealed class ChargerCluster : IAsyncDisposable
 
     public NodeOptions Options(string name = "node-1") => LiveNode.Options(broker.BootstrapServers, folder.FullName) with
     {
-        NodeId = name, Checkpoint = new CheckpointOptions { Idle = TimeSpan.FromSeconds(0.1) },
+        NodeId = name, Checkpoint = new CheckpointOptions { IdleMs = 100 },
     };
 
     public async Task<LiveNode> StartAsync(NodeOptions? options = null)
@@ -134,7 +134,7 @@ public sealed class FleetFixture : IAsyncLifetime
         await Cluster.SendAsync();
 
         var options = Cluster.Options();
-        Node = await Cluster.StartAsync(options with { Limits = options.Limits with { PassivateAfter = TimeSpan.FromSeconds(1) } });
+        Node = await Cluster.StartAsync(options with { Limits = options.Limits with { PassivateAfterSeconds = 1 } });
         await Node.WaitUntilAsync("all frames are in the checkpoints", async () => (await Node.ReadAsync("/api/v1/fleet"))["fleet"] is { } fleet
             && ((int)fleet["guns"]!["occupied"]!, (int)fleet["guns"]!["faulted"]!, (int)fleet["guns"]!["available"]!) == (1, 2, 3)
             && (int)fleet["failed_attempts"]! == 4);

@@ -21,7 +21,7 @@ public sealed class FleetLookupTests
         cluster.Status(50, "CP1", 1, "Faulted", "OverVoltage");
         await cluster.SendAsync();
         var options = cluster.Options();
-        var node = await cluster.StartAsync(options with { Limits = options.Limits with { PassivateAfter = TimeSpan.FromSeconds(1) } });
+        var node = await cluster.StartAsync(options with { Limits = options.Limits with { PassivateAfterSeconds = 1 } });
         await WaitForAsync(node, "CP1 1 faulted, CP2 1 available; 1 failed");
 
         await ApplyAsync(node, ChargerCluster.PipelineOf(sites: """{ "CP1": "Depot", "CP2": "Depot" }""").WithTestTimeouts().Text);

@@ -3,8 +3,6 @@ using System.Runtime.InteropServices;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Modules.Code.Assemblies;
-using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Tests.Core.Modules;
 using Analytics.Actors.Tests.Node.Hosting.Deployments;
 using Analytics.Actors.Tests.Node.Workers;

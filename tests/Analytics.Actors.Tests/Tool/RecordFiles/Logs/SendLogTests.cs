@@ -3,7 +3,6 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Modules.Code;
-using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tests.Charging.Reliability;
 using Analytics.Actors.Tests.Core.Pipeline;
