@@ -159,7 +159,8 @@ internal sealed class ConfigurationValue
         return null;
     }
 
-    public long? Integer(long min, long max)
+    /// <param name="reason">A sentence that explains the range.</param>
+    public long? Integer(long min, long max, string? reason = null)
     {
         if (Kind == JsonValueKind.Number && Element.TryGetInt64(out var number)
             || text is not null && long.TryParse(text.Text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out number))
@@ -167,7 +168,8 @@ internal sealed class ConfigurationValue
             if (number >= min && number <= max) return number;
         }
 
-        Reject($"must be an integer from {min.ToString(CultureInfo.InvariantCulture)} to {max.ToString(CultureInfo.InvariantCulture)}");
+        var rule = string.Create(CultureInfo.InvariantCulture, $"must be an integer from {min} to {max}");
+        Reject(reason is null ? rule : $"{rule}. {reason}");
         return null;
     }
 

@@ -359,7 +359,8 @@ internal sealed class RecordRouting
             if (bytes > settings.RecordBytesMax - RecordLimits.EnvelopeBytes)
             {
                 var tooLarge = new Rejection("too-large",
-                    $"The station's items total {bytes} bytes, which exceeds the limit of {settings.RecordBytesMax - RecordLimits.EnvelopeBytes} bytes (maxRecordBytes).");
+                    $"The station's items total {bytes} bytes, which exceeds the limit of "
+                    + $"{settings.RecordBytesMax - RecordLimits.EnvelopeBytes} bytes (maxRecordBytes).");
                 AddRejected(source, RejectionOf(splitEvent, tooLarge), into.Events);
                 continue;
             }

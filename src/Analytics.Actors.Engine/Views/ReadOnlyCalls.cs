@@ -7,7 +7,7 @@ namespace Analytics.Actors.Engine.Views;
 /// <summary>A call that only waits for a worker.</summary>
 /// <param name="SinceMs">The node's time at which its input became ready.</param>
 /// <param name="InputTimeMs">The time of its input, which lags in a backlog. Null for the call of a batch handler.</param>
-internal readonly record struct QueuedCall(string Module, long SinceMs, long? InputTimeMs);
+internal readonly record struct WorkerWait(string Module, long SinceMs, long? InputTimeMs);
 
 /// <summary>What a query can read of the pending calls of a shard.</summary>
 internal readonly struct ReadOnlyCalls(CallRegister calls)
@@ -33,7 +33,7 @@ internal readonly struct ReadOnlyCalls(CallRegister calls)
     public string? BatchOf(CallId call) => calls.BatchOf(call);
 
     /// <summary>Returns the calls that more workers would start.</summary>
-    public IEnumerable<QueuedCall> Queued()
+    public IEnumerable<WorkerWait> Queued()
     {
         var delayed = calls.Modules.Delayed;
 
@@ -46,6 +46,6 @@ internal readonly struct ReadOnlyCalls(CallRegister calls)
                where !delayed.Contains(trigger.Module) && !blocked.Contains((call.Owner.Id, trigger.Module))
                let sinceMs = call.Owner.InputMsOf(trigger)
                where sinceMs is not null
-               select new QueuedCall(trigger.Module, sinceMs.Value, trigger.Captured?.TimeMs);
+               select new WorkerWait(trigger.Module, sinceMs.Value, trigger.Captured?.TimeMs);
     }
 }

@@ -5,6 +5,7 @@ using Analytics.Actors.Modules.Code.Archives;
 using Analytics.Actors.Modules.Code.Assemblies;
 using Analytics.Actors.Modules.Code.Isolation;
 using Analytics.Actors.Modules.Code.Services;
+using Analytics.Actors.Modules.Diagnostics;
 using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Modules;
 using Microsoft.Extensions.Logging;

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Modules.Diagnostics;
 using Analytics.Actors.Modules.Workers.Output;
 
 namespace Analytics.Actors.Modules.Workers;

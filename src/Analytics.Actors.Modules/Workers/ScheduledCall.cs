@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Modules.Diagnostics;
 
 namespace Analytics.Actors.Modules.Workers;
 

@@ -1,4 +1,5 @@
 using System.Text;
+using Analytics.Actors.Modules.Diagnostics;
 using Analytics.Actors.Modules.Workers.Output;
 using Microsoft.Extensions.Logging;
 

@@ -61,7 +61,8 @@ internal sealed record NodeOptions
     [Description(
         "The maximum size of a record, result or upload, in bytes. Internal topics are created with this limit. After the first start you can lower it, but "
         + "not raise it. A lower value limits what nodes send; input keeps the first limit.")]
-    [Range(262_144, KafkaClientOptions.RecordBytesLimit)]
+    [Range(262_144, KafkaClientOptions.RecordBytesLimit,
+        ErrorMessage = "512 MB is the limit of the Kafka client. By default, brokers accept requests of up to 100 MB")]
     public int MaxRecordBytes { get; init; } = 16 * 1024 * 1024;
 
     [Description(
@@ -213,6 +214,7 @@ internal sealed record NodeOptions
         var httpSection = root.SectionOf(nameof(Http));
         var metricsSection = root.SectionOf(nameof(Metrics));
         var http = HttpOptions.Read(httpSection);
+        var kafka = KafkaOptions.Read(root.SectionOf(nameof(Kafka)));
         var store = StoreOptions.Read(root.SectionOf(nameof(Store)));
         var (pools, workers) = PoolOptions.Read(root.SectionOf(nameof(Pools)));
         var options = given with
@@ -226,7 +228,7 @@ internal sealed record NodeOptions
             Pipeline = Path.Combine(root.ValueOf(nameof(Pipeline))?.Override is null ? directory : outside, given.Pipeline),
             Pools = pools,
             Workers = workers,
-            Kafka = KafkaOptions.Read(root.SectionOf(nameof(Kafka))),
+            Kafka = kafka,
             Store = store,
             History = StoreOptions.ReadHistory(root.SectionOf(nameof(History)), store),
             Checkpoint = CheckpointOptions.Read(root.SectionOf(nameof(Checkpoint))),

@@ -270,7 +270,8 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         var traces = new RecordTraces(group, options.Telemetry.TraceRatio, router.Runs);
         var schemas = SchemaDecoder.For(kafka, dependencies.Store as ISchemaVerdictStore, context.Observer.Warn, dependencies.Time);
         var opener = new SourceOpener(settings.Value, TopicsToRead(settings.Value.Pipeline), dependencies.Store, connections.Lookup, versions, router,
-            context.Observer, connections.Guard, connections.Claims, TimeSpan.FromSeconds(options.CommitIntervalSeconds), dependencies.Time, dependencies.AlignsShards);
+            context.Observer, connections.Guard, connections.Claims, TimeSpan.FromSeconds(options.CommitIntervalSeconds),
+            dependencies.Time, dependencies.AlignsShards);
         return new SourceReaders(opener, new SourceHub(router, CreateConsumers, opener.Ends, dependencies.Time));
 
         bool IsReportedHere(TopicPartition partition) => router.Runs(settings.Value.ReporterOf(partition));

@@ -71,8 +71,8 @@ internal static class NodeSchema
         {
             // The range of a pool applies to its form as a number.
             var number = schema["additionalProperties"]?["anyOf"]?[0] ?? schema;
-            number["minimum"] = Convert.ToDecimal(range.Minimum);
-            number["maximum"] = Convert.ToDecimal(range.Maximum);
+            number["minimum"] = JsonSerializer.SerializeToNode(range.Minimum);
+            number["maximum"] = JsonSerializer.SerializeToNode(range.Maximum);
         }
 
         if (setting.GetCustomAttribute<WrittenAttribute>()?.Examples is { } examples) schema["examples"] = JsonSerializer.SerializeToNode(examples);

@@ -4,6 +4,7 @@ using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Modules.Diagnostics;
 using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.LogEvents;
 using Analytics.Actors.Node.Metrics;

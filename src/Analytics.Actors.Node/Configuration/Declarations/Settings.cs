@@ -101,6 +101,7 @@ internal static class Settings
         var min = Convert.ToDouble(range.Minimum, CultureInfo.InvariantCulture);
         var max = Convert.ToDouble(range.Maximum, CultureInfo.InvariantCulture);
         if (type == typeof(double)) return value.Number(min, max);
-        return value.Integer((long)min, (long)max) is { } number ? Convert.ChangeType(number, type, CultureInfo.InvariantCulture) : null;
+        return value.Integer((long)min, (long)max, range.ErrorMessage) is { } number
+            ? Convert.ChangeType(number, type, CultureInfo.InvariantCulture) : null;
     }
 }

@@ -6,6 +6,7 @@ using Analytics.Actors.Engine.Suspensions;
 using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Modules.Code.Archives;
 using Analytics.Actors.Modules.Code.Assemblies;
+using Analytics.Actors.Modules.Diagnostics;
 using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Metrics;
 using Analytics.Actors.Node.Modules;

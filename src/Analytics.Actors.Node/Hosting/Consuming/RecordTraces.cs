@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Text.Unicode;
 using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Sources;
+using Analytics.Actors.Modules.Diagnostics;
 using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Metrics;
 

@@ -27,7 +27,8 @@ internal static class ShardQueries
     public static async Task<IReadOnlyList<T>> SelectManyAsync<T>(this ShardRouter shards, Func<ReadOnlyShard, IEnumerable<T>> query) =>
         [.. (await shards.SelectAsync(shard => query(shard).ToList()).ConfigureAwait(false)).SelectMany(results => results)];
 
-    public static async Task<long> SumAsync(this ShardRouter shards, Func<ReadOnlyShard, long> query) => (await shards.SelectAsync(query).ConfigureAwait(false)).Sum();
+    public static async Task<long> SumAsync(this ShardRouter shards, Func<ReadOnlyShard, long> query) =>
+        (await shards.SelectAsync(query).ConfigureAwait(false)).Sum();
 
     /// <summary>Returns every shard that the node manages, in shard order.</summary>
     public static async Task<IReadOnlyList<ShardStatus>> PhasesAsync(this ShardRouter shards) =>

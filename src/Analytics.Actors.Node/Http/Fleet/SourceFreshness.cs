@@ -13,7 +13,8 @@ internal sealed record SourceFreshness(
     string Topic, long Lag, long DelayMs, [property: JsonPropertyName("newest")] long NewestMs, [property: JsonPropertyName("replaying")] bool IsReplaying)
 {
     /// <summary>Runs on the thread of the shard's executor.</summary>
-    public static List<SourceFreshness> Describe(ReadOnlyShard shard, IEnumerable<(string Topic, long Records)> lags, WaitingRecords waiting, List<TopicWait> waits)
+    public static List<SourceFreshness> Describe(
+        ReadOnlyShard shard, IEnumerable<(string Topic, long Records)> lags, WaitingRecords waiting, List<TopicWait> waits)
     {
         var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         return [.. shard.ObservedSources(nowMs).Select(source => new SourceFreshness(

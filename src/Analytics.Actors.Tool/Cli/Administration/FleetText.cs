@@ -87,7 +87,7 @@ internal static class FleetText
     {
         "30d" => $"last {fleet["period_days"]} days",
         "12m" => "last 12 months",
-        var month => month,
+        var month => $"{month}",
     };
 
     private static IReadOnlyList<string> Row(string gun, JsonNode interval, string field) =>

@@ -135,7 +135,7 @@ public class DefaultPipelineTests
     [Theory]
     [InlineData("load_prediction", true, new[] { Param, Realtime, Calendar }, new string[0], null)]
     [InlineData("pv_prediction", true, new[] { Pv, Weather }, new[] { "load_prediction" }, new[] { Pv }, true)]
-    [InlineData("SOH_model", true, new[] { Gun, Param, Realtime, Calendar, Error }, new[] { "SOH_model" }, new[] { Param, Realtime })]
+    [InlineData("SOH_model", true, new[] { Gun, Param, Realtime, Calendar, Error }, new string[0], new[] { Param, Realtime })]
     [InlineData("evaluation_model", true, new[] { Param, Realtime, Order, Price, Dcdc, Acdc, Storage }, new string[0], new[] { Param, Realtime })]
     [InlineData("operation_optimization", true, new[] { Param, Realtime, Order, Price, Dcdc, Storage }, new[] { "load_prediction", "pv_prediction" },
         new[] { Price, Storage, "MODULE-OUTPUT-LOAD_PREDICTION" })]
@@ -145,7 +145,7 @@ public class DefaultPipelineTests
         new[] { Order, "MODULE-OUTPUT-LOAD_PREDICTION", "MODULE-OUTPUT-EVALUATION_MODEL" })]
     [InlineData("thermal_management", true, new[] { Param, Realtime, Price, Dcdc, Acdc, Storage }, new[] { "load_prediction", "operation_optimization" },
         new[] { Realtime, Dcdc, "MODULE-OUTPUT-LOAD_PREDICTION" }, true)]
-    [InlineData("customer_mining", true, new[] { Order, Param }, new[] { "customer_mining" }, new[] { Order })]
+    [InlineData("customer_mining", true, new[] { Order, Param }, new string[0], new[] { Order })]
     public void A_module_matches_the_specification(string name, bool enabled, string[] topics, string[] dependsOn, string[]? requires, bool waits = false)
     {
         var module = pipeline.Modules[name];

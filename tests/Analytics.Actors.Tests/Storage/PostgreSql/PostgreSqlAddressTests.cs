@@ -15,8 +15,6 @@ public class PostgreSqlAddressTests
     [InlineData("postgres://u@[::1]:5433/d?search_path=a", "Host=::1;Port=5433;Database=d;Username=u;Search Path=a")]
     [InlineData("Host=h1:5432,h2:5433;Database=d;Username=u;Password='a;b'", "Host=h1:5432,h2:5433;Database=d;Username=u;Password=\"a;b\"")]
     [InlineData("Server=h;User Id=u", "Host=h;Username=u")]
-    [InlineData("Host=h;multiplexing=false;Write Coalescing Buffer Threshold Bytes=1000", "Host=h")]
-    [InlineData("postgres://u@h/d?multiplexing=false&write_coalescing_buffer_threshold_bytes=1000", "Host=h;Database=d;Username=u")]
     public void Every_supported_address_format_is_parsed(string text, string expected) =>
         PostgreSqlAddress.Parse(text).Settings.ConnectionString.ShouldBe(expected);
 

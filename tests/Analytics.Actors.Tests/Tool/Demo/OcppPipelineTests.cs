@@ -42,7 +42,7 @@ public sealed class OcppPipelineTests
             // Its list of triggers only leaves out the view availability.
             root["modules"]!["evaluation_model"]!.AsObject().Remove("trigger");
             // The OCPP pipeline calls these modules daily. See DailyTriggerTests.
-            root["modules"]!["SOH_model"]!["dependsOn"]!.AsArray().RemoveAll(module => module is JsonValue);
+            root["modules"]!["SOH_model"]!.AsObject().Remove("dependsOn");
             root["modules"]!["SOH_model"]!.AsObject().Remove("trigger");
             root["modules"]!["customer_mining"]!.AsObject().Remove("trigger");
             foreach (var (_, module) in root["modules"]!.AsObject())

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 
-namespace Analytics.Actors.Modules.Workers;
+namespace Analytics.Actors.Modules.Diagnostics;
 
 // The message templates of one event share its id and name.
 #pragma warning disable SYSLIB1006, SYSLIB1025

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Records;
 
-namespace Analytics.Actors.Modules.Workers;
+namespace Analytics.Actors.Modules.Diagnostics;
 
 /// <summary>The product's source of tracing activities, and the activities of module calls. Without a listener, no activity is created.</summary>
 /// <remarks>A context is a W3C traceparent with its tracestate. Starting an activity does not change the thread's current activity.</remarks>

@@ -1,4 +1,4 @@
-namespace Analytics.Actors.Modules.Workers;
+namespace Analytics.Actors.Modules.Diagnostics;
 
 /// <summary>The assemblies of a node, which are never the code of a module.</summary>
 internal static class ProductLibraries
