@@ -34,6 +34,9 @@ OMITTED: Tuple[str, ...] = ("docs/", "deploy/", "alpine-librdkafka.", "libcorecl
 # Never omit an assembly of .NET or ASP.NET Core, because C# modules get those from the node.
 OMITTED += ("System.Drawing.Common.", "libclrgc.", "libclrgcexp.")
 
+# On Linux x64, the Kafka client has two builds of 4 MB. The default one adds only Kerberos, and loads only with a library that most systems lack.
+KAFKA, PORTABLE_KAFKA = "librdkafka.so", "centos8-librdkafka.so"
+
 # The license files of the program. Tools that collect licenses look for them in the wheel's metadata.
 LICENSES = {"LICENSE": "LICENSE.txt", "THIRD-PARTY-NOTICES.txt": "THIRD-PARTY-NOTICES.txt"}
 
@@ -67,6 +70,8 @@ def write_wheel(program: Path, runtime: str, output: Path) -> Path:
     version = _product_version(program, runtime)
     files = {path.relative_to(program).as_posix(): path for path in sorted(program.rglob("*")) if path.is_file()}
     files = {name: path for name, path in files.items() if _is_included(name)}
+    if PORTABLE_KAFKA in files:
+        files[KAFKA] = files.pop(PORTABLE_KAFKA)
     tag = f"py3-none-{platform_tag(runtime, files.values())}"
     info = f"{PACKAGE}-{version}.dist-info"
     wheel = output / f"{PACKAGE}-{version}-{tag}.whl"

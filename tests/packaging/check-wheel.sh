@@ -63,7 +63,7 @@ sys.exit(f"Missing: {missing}" if missing or not files else 0)')
 writes_a_report() { has uptime alone analytics report --sample --out report.html && [ -s report.html ]; }
 
 mkdir "$work/empty" && cd "$work/empty" || exit 2
-check "the wheel is at least 2 MB below PyPI's limit of 100 MB" test "$(wc -c <"$wheel")" -lt 98000000
+check "the wheel is at least 5 MB below PyPI's limit of 100 MB" test "$(wc -c <"$wheel")" -lt 95000000
 check "the manual states the wheel's glibc" states_glibc
 check "install the wheel" pip_install "$venv" "$wheel"
 check "the wheel has the version of the NuGet packages" has_version

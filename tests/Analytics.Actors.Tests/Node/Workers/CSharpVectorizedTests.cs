@@ -10,7 +10,7 @@ public sealed class CSharpVectorizedTests : VectorizedConformance
 {
     private const string Types = "csharp:Analytics.Actors.Tests.dll#Analytics.Actors.Tests.";
 
-    private protected override string Code => $"{Types}Analytics.Actors.Modules.Workers.{nameof(ScriptedModule)}";
+    private protected override string Code => $"{Types}Node.Workers.{nameof(ScriptedModule)}";
 
     [Fact]
     public async Task Code_that_ignores_cancellation_does_not_hold_the_other_stations()
