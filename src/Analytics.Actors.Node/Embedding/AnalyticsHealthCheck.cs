@@ -17,8 +17,8 @@ internal sealed class AnalyticsHealthCheck(AnalyticsService service) : IHealthCh
     {
         if (service.Node is not { } node) return new HealthCheckResult(context.Registration.FailureStatus, "The node has not started.");
         var health = await NodeHealth.Of(new NodeFacade(node)).DescribeAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
-        var status = health["status"]!.ToString();
-        var problems = string.Join("; ", health["problems"]!.AsArray());
+        var status = health.Status;
+        var problems = string.Join("; ", health.Problems);
         return new HealthCheckResult(
             status switch { "healthy" => HealthStatus.Healthy, "degraded" => HealthStatus.Degraded, _ => context.Registration.FailureStatus },
             problems.Length == 0 ? status : $"{status}: {problems}");

@@ -3,7 +3,6 @@ using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Modules.Code.Services;
 using Analytics.Actors.Modules.Diagnostics;
-using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Http;

@@ -1,22 +1,17 @@
 using System.Reflection;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Node.Http.Access;
-using Microsoft.AspNetCore.Builder;
+using Analytics.Actors.Node.Http.Contract;
 using Microsoft.AspNetCore.Routing;
 
 namespace Analytics.Actors.Node.Http;
 
-/// <summary>Serves the embedded openapi.json, which describes every route, both unchanged and as a short route list.</summary>
+/// <summary>Serves the embedded openapi.json, which is generated from <see cref="ApiRoutes"/>, both unchanged and as a short route list.</summary>
 internal static class ApiDocument
 {
-    public static void Map(IEndpointRouteBuilder routes, string root)
+    public static void Map(IEndpointRouteBuilder routes)
     {
-        var text = Read();
-        var document = JsonResponses.Text(text);
-        var contents = JsonResponses.Json(Contents(JsonNode.Parse(text)!));
-        routes.MapGet(root, () => contents).Needs(Right.Read);
-        routes.MapGet($"{root}/openapi.json", () => document).Needs(Right.Read);
+        routes.Serve(ApiRoutes.Discovery.Contents, _ => Task.FromResult(Contents(JsonNode.Parse(Read())!)));
+        routes.ServeResult(ApiRoutes.Discovery.Document, _ => Task.FromResult(JsonResponses.Text(Read())));
     }
 
     public static string Read()
@@ -27,14 +22,11 @@ internal static class ApiDocument
     }
 
     // Routes other than GET are prefixed with their method, and the id placeholder is written in uppercase.
-    private static JsonArray Contents(JsonNode document) => new(
+    private static List<PathView> Contents(JsonNode document) =>
     [
         .. from path in document["paths"]!.AsObject()
            from operation in path.Value!.AsObject()
-           select (JsonNode)new JsonObject
-           {
-               ["path"] = (operation.Key == "get" ? "" : $"{operation.Key.ToUpperInvariant()} ") + path.Key.Replace("{id}", "ID", StringComparison.Ordinal),
-               ["says"] = operation.Value!["summary"]!.DeepClone(),
-           },
-    ]);
+           let method = operation.Key == "get" ? "" : $"{operation.Key.ToUpperInvariant()} "
+           select new PathView(method + path.Key.Replace("{id}", "ID", StringComparison.Ordinal), $"{operation.Value!["summary"]}"),
+    ];
 }

@@ -1,7 +1,7 @@
 using System.Globalization;
-using System.Text.Json.Nodes;
-using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Checkpoints;
+using Analytics.Actors.Node.Hosting.Reconfiguration;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.LogEvents;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -22,24 +22,22 @@ internal sealed class RequestRefusedException(int status, string message) : Exce
 /// <summary>Writes JSON responses. Errors have the form <c>{"error": text}</c>.</summary>
 internal static class JsonResponses
 {
-    /// <summary>The maximum number of items in a list response.</summary>
-    public const int MaxItems = 10_000;
-
     private const string ContentType = "application/json; charset=utf-8";
 
     // Ids and payloads contain user text, which should stay readable. Relaxed escaping is safe, because the content type is not HTML.
 
-    public static IResult Json(JsonNode body, int status = StatusCodes.Status200OK) =>
-        Text(body.ToJsonString(ReadableJson.Compact), status);
+    /// <summary>Returns a response with a record or a list of the API.</summary>
+    public static IResult Json(object body, int status = StatusCodes.Status200OK) => Results.Json(body, ApiJson.Options, ContentType, status);
 
     /// <summary>Returns a response with JSON that is already serialized.</summary>
     public static IResult Text(string json, int status = StatusCodes.Status200OK) => Results.Text(json, ContentType, statusCode: status);
 
-    public static IResult Error(int status, string message) => Json(new JsonObject { ["error"] = message }, status);
+    public static IResult Error(int status, string message) => Json(new ErrorView(message), status);
 
-    /// <summary>Returns the number of items that a request asks for.</summary>
-    public static int Limit(HttpRequest request, int defaultLimit, int most = MaxItems)
+    /// <summary>Returns the number of items that a request asks for, within the limit that its route declares.</summary>
+    public static int Limit(HttpRequest request)
     {
+        var (defaultLimit, most) = request.HttpContext.GetEndpoint()?.Metadata.GetMetadata<ApiRoute>()?.Limit ?? new ListLimit(ListLimit.Largest);
         if (!request.Query.TryGetValue("limit", out var given)) return defaultLimit;
         return int.TryParse(given.ToString(), NumberStyles.None, CultureInfo.InvariantCulture, out var limit) && limit >= 1 && limit <= most
             ? limit
@@ -56,6 +54,7 @@ internal static class JsonResponses
         BadHttpRequestException wrong => (wrong.StatusCode, wrong.Message),
         StoreUnavailableException unavailable =>
             (StatusCodes.Status503ServiceUnavailable, $"The database is unavailable: {unavailable.Message}"),
+        ConfigurationRefusedException or StoreRefusedException => (StatusCodes.Status409Conflict, failure.Message),
         OperationCanceledException or ObjectDisposedException => (StatusCodes.Status503ServiceUnavailable, "The node has stopped."),
         _ => (StatusCodes.Status500InternalServerError, "The request failed with an internal error. See the node's log for the cause."),
     };

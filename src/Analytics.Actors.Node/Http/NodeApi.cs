@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
@@ -6,10 +5,10 @@ using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Engine.Views;
 using Analytics.Actors.Node.Hosting;
-using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Http.Access;
 using Analytics.Actors.Node.Http.Administration;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Http.Fleet;
 using Analytics.Actors.Node.Http.Monitoring;
 using Analytics.Actors.Node.Http.Peers;
@@ -22,7 +21,7 @@ namespace Analytics.Actors.Node.Http;
 
 /// <summary>
 /// Maps the HTTP API: health, inspection routes and commands. State is read on the executors' threads in small queries, and cluster-wide
-/// responses are gathered from all nodes (<see cref="ClusterRoutes"/>). openapi.json describes every route.
+/// responses are gathered from all nodes (<see cref="ClusterRoutes"/>). <see cref="ApiRoutes"/> declares every route.
 /// </summary>
 internal static class NodeApi
 {
@@ -30,36 +29,34 @@ internal static class NodeApi
 
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(5);
 
-    private const string Root = "/api/v1";
-
     public static void Map(IEndpointRouteBuilder routes, NodeFacade node, NodePeers peers)
     {
         var health = NodeHealth.Of(node);
         var cluster = new ClusterRoutes(routes, node, peers);
-        routes.MapGet("/health", (HttpRequest request) => HealthAsync(node, health, peers, request.HttpContext)).ForMonitoring()
-            .DisableRateLimiting();
+        routes.ServeResult(ApiRoutes.Health.Report, request => HealthAsync(node, health, peers, request.HttpContext))
+            .WithMetadata(new OpenToLocalUsers()).DisableRateLimiting();
         health.MapStatus(routes);
-        ApiDocument.Map(routes, Root);
-        cluster.Get($"{Root}/cluster", async _ => ClusterViews.Cluster(node, await AskAsync(node, shards => shards.PhasesAsync())),
+        ApiDocument.Map(routes);
+        cluster.Get(ApiRoutes.Cluster.Show, async _ => ClusterViews.Cluster(node, await AskAsync(node, shards => shards.PhasesAsync())),
             (responses, _) => ClusterViews.Merged(responses, peers.Rows));
-        cluster.Get($"{Root}/shards", async _ => ApiJson.ToArray(await ShardsAsync(node)),
+        cluster.Get(ApiRoutes.Cluster.Shards, _ => ShardsAsync(node),
             async (responses, _) => ClusterViews.WithOwners(node, responses, await OwnersAsync(node, node)));
         OverviewApi.MapCluster(routes, node);
         OverviewApi.MapNode(cluster, node, node, node, health);
-        PositionApi.Map(routes, cluster, node, node, Root);
-        cluster.Get($"{Root}/marks", request => DedupOffsetsAsync(node, Limit(request)), (responses, request) =>
-            ClusterMerge.First(ClusterMerge.List(responses, "shard", "topic", "partition"), Limit(request)));
-        cluster.Get($"{Root}/batches", request => BatchesAsync(node, Limit(request)),
-            (responses, request) => ClusterMerge.Batches(responses, Limit(request)));
-        cluster.Get($"{Root}/modules", _ => ModulesAsync(node), (responses, _) => ClusterMerge.Modules(responses));
-        cluster.Get($"{Root}/counters", async _ => WorkViews.Counters(node, await AskAsync(node, shards => shards.AppliedByTopicAsync())),
+        PositionApi.Map(routes, cluster, node, node);
+        cluster.Get(ApiRoutes.Sources.Marks, request => DedupOffsetsAsync(node, JsonResponses.Limit(request)),
+            (responses, request) => ClusterViews.FirstDedupOffsets(responses.Items(), JsonResponses.Limit(request)));
+        cluster.Get(ApiRoutes.Modules.Batches, request => BatchesAsync(node, JsonResponses.Limit(request)),
+            (responses, request) => ClusterMerge.Batches(responses.Items(), JsonResponses.Limit(request)));
+        cluster.Get(ApiRoutes.Modules.List, _ => ModulesAsync(node), (responses, _) => ClusterMerge.Modules(responses));
+        cluster.Get(ApiRoutes.Modules.Counters, async _ => WorkViews.Counters(node, await AskAsync(node, shards => shards.AppliedByTopicAsync())),
             (responses, _) => ClusterMerge.Counters(responses));
-        cluster.Get($"{Root}/problems", request => Task.FromResult<JsonNode>(WorkViews.Problems(node, ProblemLimit(request))),
-            (responses, request) => ClusterMerge.Problems(responses, ProblemLimit(request)));
+        cluster.Get(ApiRoutes.Modules.Problems, request => Task.FromResult(WorkViews.Problems(node, JsonResponses.Limit(request))),
+            (responses, request) => ClusterMerge.Problems(responses, JsonResponses.Limit(request)));
         OutcomeViews.Map(cluster, node);
         DeadLetterApi.Map(routes, node, peers);
         var fleet = new FleetApi(node, node, peers);
-        fleet.Map(routes, Root);
+        fleet.Map(routes);
         new StationRoutes(cluster, node, node, node, StationFinder.Of(node, peers), fleet).Map(routes);
         new MemberRoutes(node, peers).Map(routes);
         ConfigurationApi.Map(routes, node, node, peers);
@@ -73,31 +70,29 @@ internal static class NodeApi
         var own = await health.DescribeAsync();
         if (ClusterRoutes.IsForNode(context.Request)) return health.Respond(own, context);
         // An unhealthy node's response also counts, whatever its HTTP status.
-        var (responses, silent) = await peers.AskAllAsync(
-            "/health", response => response.Body["status"] is not null, context.RequestAborted);
-        ClusterRoutes.SetUnreachable(context, silent.Select(row => row.Entry.Node));
-        var all = new ClusterResponses([new NodeResponse(node.Options.NodeId, StatusCodes.Status200OK, own), .. responses], silent);
+        var others = await peers.AskAllAsync(ApiRoutes.Health.Report, context.RequestAborted);
+        ClusterRoutes.SetUnreachable(context, others.Silent.Select(row => row.Entry.Node));
+        var all = others with { Received = [(node.Options.NodeId, own), .. others.Received] };
         return health.Respond(NodeHealth.Merged(all), context);
     }
 
-    private static int Limit(HttpRequest request) => JsonResponses.Limit(request, 1_000);
+    private static async Task<List<MarkView>> DedupOffsetsAsync(IShardAccess node, int limit)
+    {
+        var executors = await AskAsync(node, shards => shards.AskAll(core => ClusterViews.DedupOffsets(core, node.Options.NodeId, limit)));
+        return ClusterViews.FirstDedupOffsets(executors.SelectMany(marks => marks), limit);
+    }
 
-    private static int ProblemLimit(HttpRequest request) => JsonResponses.Limit(request, 100, RecentProblems.Kept);
+    private static async Task<List<BatchView>> BatchesAsync(IShardAccess node, int limit) =>
+        WorkViews.Batches(await AskAsync(node, shards => shards.AskAll(core => WorkViews.BatchLines(core, node.Options.NodeId, limit))), limit);
 
-    private static async Task<JsonNode> DedupOffsetsAsync(IShardAccess node, int limit) =>
-        ClusterViews.DedupOffsets(await AskAsync(node, shards => shards.AskAll(core => ClusterViews.DedupOffsetLines(core, limit))), limit);
-
-    private static async Task<JsonNode> BatchesAsync(IShardAccess node, int limit) =>
-        WorkViews.Batches(await AskAsync(node, shards => shards.AskAll(core => WorkViews.BatchLines(core, limit))), limit);
-
-    private static async Task<JsonNode> ModulesAsync(NodeFacade node)
+    private static async Task<List<ModuleView>> ModulesAsync(NodeFacade node)
     {
         var open = await AskAsync(node, shards => shards.SelectManyAsync(WorkViews.OpenBatches));
         var scores = await AskAsync(node, shards => shards.SelectManyAsync(shard => shard.Scores));
         return WorkViews.Modules(
             node, open.AggregateBy(count => count.Key, 0, (sum, count) => sum + count.Value).ToDictionary(StringComparer.Ordinal),
             scores.ToLookup(module => module.Key, module => module.Value, StringComparer.Ordinal),
-            await AskAsync(node, shards => OutageView.ReadAsync(node, shards)));
+            await AskAsync(node, shards => OutageViews.ReadAsync(node, shards)));
     }
 
     private static async Task<IReadOnlyList<ShardOwnerRow>> OwnersAsync(IShardAccess node, IClusterAccess cluster) =>
@@ -108,7 +103,7 @@ internal static class NodeApi
     internal static async Task<List<ShardView>> ShardsAsync(IShardAccess node)
     {
         var lags = await QueryAsync(node, node.Progress.TopicLagsAsync);
-        var lines = await AskAsync(node, shards => shards.AskAll(core => ClusterViews.Shards(core, lags, node.Progress.Waiting)));
+        var lines = await AskAsync(node, shards => shards.AskAll(core => ClusterViews.Shards(core, node.Options.NodeId, lags, node.Progress.Waiting)));
         return [.. ShardQueries.InShardOrder(lines, line => new ShardId(line.Shard))];
     }
 

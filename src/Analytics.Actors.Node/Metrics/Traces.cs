@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Globalization;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Modules.Diagnostics;
-using Analytics.Actors.Modules.Workers;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
 
 namespace Analytics.Actors.Node.Metrics;

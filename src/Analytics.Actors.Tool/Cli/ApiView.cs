@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Globalization;
-using System.Text.Json.Nodes;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Tool.Cli.Administration;
 using Analytics.Actors.Tool.Terminal;
 
@@ -91,17 +91,16 @@ internal sealed class ApiView
     /// </summary>
     /// <param name="show">Formats the response as human-readable text.</param>
     /// <param name="exitCodeOf">Returns the exit code for a response. Null means success.</param>
-    public Task<int> ShowAsync(
-        ParseResult parse, Func<NodeClient, CancellationToken, Task<JsonNode?>> query, Func<JsonNode, string> show,
-        CancellationToken cancellation,
-        Func<JsonNode, int>? exitCodeOf = null, bool isVerbatim = false) =>
-        WithNodeAsync(parse, async node =>
+    public Task<int> ShowAsync<T>(
+        ParseResult parse, Func<NodeClient, CancellationToken, Task<T?>> query, Func<T, string> show, CancellationToken cancellation,
+        Func<T, int>? exitCodeOf = null, bool isVerbatim = false)
+        where T : class => WithNodeAsync(parse, async node =>
         {
             var output = parse.InvocationConfiguration.Output;
             if (watch is null || parse.GetResult(watch) is null)
             {
                 if (await query(node, cancellation).ConfigureAwait(false) is not { } response) return CommandRoot.Failed;
-                await output.WriteLineAsync(AsJson(parse) ? Tables.Json(response) : isVerbatim ? show(response) : Fit(show(response)))
+                await output.WriteLineAsync(AsJson(parse) ? ApiJson.Write(response) : isVerbatim ? show(response) : Fit(show(response)))
                     .ConfigureAwait(false);
                 return exitCodeOf?.Invoke(response) ?? CommandRoot.Done;
             }
@@ -112,12 +111,16 @@ internal sealed class ApiView
                 while (true)
                 {
                     if (await query(node, cancellation).ConfigureAwait(false) is { } response)
-                        await DrawAsync(output, AsJson(parse) ? Tables.Json(response) : Fit(show(response)), AsJson(parse))
+                        await DrawAsync(output, AsJson(parse) ? ApiJson.Write(response) : Fit(show(response)), AsJson(parse))
                             .ConfigureAwait(false);
                     await Task.Delay(interval, context.Time, cancellation).ConfigureAwait(false);
                 }
             }, cancellation).ConfigureAwait(false);
         });
+
+    /// <summary>Prints the response of one route.</summary>
+    public Task<int> ShowAsync<T>(ParseResult parse, GetRoute<T> route, Func<T, string> show, CancellationToken cancellation, bool isVerbatim = false)
+        where T : class => ShowAsync(parse, (node, stop) => node.GetAsync(route, stop), show, cancellation, isVerbatim: isVerbatim);
 
     /// <summary>Writes new items every second until Ctrl-C.</summary>
     public Task<int> FollowAsync(ParseResult parse, Func<NodeClient, Task<bool>> writeNew, bool isOnce, CancellationToken cancellation) =>

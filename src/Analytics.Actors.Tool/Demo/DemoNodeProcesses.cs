@@ -1,10 +1,8 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
-using System.Text.Json.Nodes;
 using Analytics.Actors.Engine.Cluster;
-using Analytics.Actors.Node.Http;
-using Analytics.Actors.Node.Http.Monitoring;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Tool.Demo.Verification;
 using Analytics.Actors.Tool.Terminal;
 
@@ -56,7 +54,7 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
 
     public async Task<string> PendingWorkAsync()
     {
-        var own = ApiJson.ReadAll<ShardView>(await ReadAllAsync("shards").ConfigureAwait(false));
+        var own = await ReadAllAsync(ApiRoutes.Cluster.Shards).ConfigureAwait(false);
         var running = own.Count(shard => shard.IsRunning);
         if (running < shards) return $"only {running} of {shards} shards are running";
         var calls = own.Sum(shard => shard.RunningCalls ?? 0);
@@ -64,7 +62,7 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
         var outputs = own.Sum(shard => shard.Outbox ?? 0);
         if (calls + batches + outputs > 0)
             return string.Create(CultureInfo.InvariantCulture, $"{calls} running calls, {batches} open batches, {outputs} unsent outputs");
-        var sources = ApiJson.ReadAll<SourceView>(await ReadAllAsync("sources").ConfigureAwait(false));
+        var sources = await ReadAllAsync(ApiRoutes.Sources.List).ConfigureAwait(false);
         var lag = own.Sum(shard => shard.Lag ?? 0) + sources.Sum(source => source.Lag ?? 0);
         return lag == 0 ? "" : $"lag of {lag} records";
     }
@@ -79,7 +77,7 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
 
     public async Task<IReadOnlyList<AppliedChecksum>> ChecksumsAsync() =>
     [
-        .. (await ReadAllAsync("marks", "&limit=10000").ConfigureAwait(false)).Where(checksum => Number(checksum["applied_count"]) > 0)
+        .. (await ReadAllAsync(ApiRoutes.Sources.Marks.With("limit", ListLimit.Largest)).ConfigureAwait(false)).Where(checksum => checksum.AppliedCount > 0)
         .Select(AppliedChecksum.Of),
     ];
 
@@ -140,8 +138,8 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
                 if (!ready.IsSuccessStatusCode) return false;
             }
 
-            var owned = await Task.WhenAll(processes.Select(process => ReadAsync(process, "shards", ""))).ConfigureAwait(false);
-            return owned.Sum(node => node.Count) == shards && owned.All(node => node.Count >= shards / Nodes);
+            var owned = await Task.WhenAll(processes.Select(process => ReadAsync(process, ApiRoutes.Cluster.Shards))).ConfigureAwait(false);
+            return owned.Sum(node => node?.Count) == shards && owned.All(node => node?.Count >= shards / Nodes);
         }
         catch (HttpRequestException)
         {
@@ -157,22 +155,22 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
         if (process.Address is null) return process.Counted;
         try
         {
-            var counters = await ReadAsync(process, "counters", "").ConfigureAwait(false);
-            if (counters.Count == 0) return process.Counted;
-            var modules = await ReadAsync(process, "modules", "").ConfigureAwait(false);
-            var sources = ApiJson.ReadAll<SourceView>(await ReadAsync(process, "sources", "").ConfigureAwait(false));
-            var own = ApiJson.ReadAll<ShardView>(await ReadAsync(process, "shards", "").ConfigureAwait(false));
+            var counters = await ReadAsync(process, ApiRoutes.Modules.Counters).ConfigureAwait(false);
+            if (counters is null) return process.Counted;
+            var modules = await ReadAsync(process, ApiRoutes.Modules.List).ConfigureAwait(false) ?? [];
+            var sources = await ReadAsync(process, ApiRoutes.Sources.List).ConfigureAwait(false) ?? [];
+            var own = await ReadAsync(process, ApiRoutes.Cluster.Shards).ConfigureAwait(false) ?? [];
             return process.Counted = new DemoActivity
             {
                 Stations = (int)own.Sum(shard => shard.Stations ?? 0),
-                FetchedByTopic = Counts(counters[0]["records_fetched"]),
-                UploadsByTopic = Counts(counters[0]["uploads"]),
-                BatchesWhole = Number(counters[0]["batches_whole"]),
-                BatchesCompleted = Number(counters[0]["batches_completed"]),
-                BatchesTimedOut = Number(counters[0]["batches_timed_out"]),
-                Missing = Number(counters[0]["missing_records"]),
+                FetchedByTopic = counters.RecordsFetched,
+                UploadsByTopic = counters.Uploads,
+                BatchesWhole = counters.BatchesWhole,
+                BatchesCompleted = counters.BatchesCompleted,
+                BatchesTimedOut = counters.BatchesTimedOut,
+                Missing = counters.MissingRecords,
                 Calls = CallsOf(modules),
-                OpenBatchesByModule = modules.ToDictionary(module => (string)module["module"]!, module => Number(module["batches_open"])),
+                OpenBatchesByModule = modules.ToDictionary(module => module.Module, module => module.BatchesOpen),
                 LagByTopic = sources.GroupBy(source => source.Topic).ToDictionary(topic => topic.Key, topic => topic.Sum(source => source.Lag ?? 0)),
             };
         }
@@ -182,11 +180,11 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
         }
     }
 
-    private async Task<IReadOnlyList<JsonObject>> ReadAllAsync(string what, string query = "")
+    private async Task<List<T>> ReadAllAsync<T>(GetRoute<List<T>> route)
     {
-        var nodes = await Task.WhenAll(processes.Except(ended).Select(process => ReadAsync(process, what, query))).ConfigureAwait(false);
+        var nodes = await Task.WhenAll(processes.Except(ended).Select(process => ReadAsync(process, route))).ConfigureAwait(false);
         ThrowIfFailed();
-        return [.. nodes.SelectMany(node => node)];
+        return [.. nodes.SelectMany(node => node ?? [])];
     }
 
     private void ThrowIfFailed()
@@ -194,49 +192,39 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
         if (HasFailed) throw new InvalidOperationException(string.Join('\n', Ended));
     }
 
-    // Empty if the node has just exited. An overloaded node responds with 503, so that request is repeated.
-    private async Task<IReadOnlyList<JsonObject>> ReadAsync(NodeProcess process, string what, string query, int attemptsLeft = 10)
+    // Null if the node has just exited. An overloaded node responds with 503, so that request is repeated.
+    private async Task<T?> ReadAsync<T>(NodeProcess process, GetRoute<T> route, int attemptsLeft = 10)
+        where T : class
     {
         try
         {
-            var text = await http.GetStringAsync(new Uri(process.Address!, $"/api/v1/{what}?scope=node{query}")).ConfigureAwait(false);
-            return JsonNode.Parse(text) switch
-            {
-                JsonArray list => [.. list.OfType<JsonObject>()],
-                JsonObject one => [one],
-                _ => [],
-            };
+            return await http.ReadAsync(route.ForNode(), CancellationToken.None, process.Address).ConfigureAwait(false);
         }
         catch (HttpRequestException failure)
         {
-            if (await process.EndedWithinAsync(TimeSpan.FromSeconds(1)).ConfigureAwait(false)) return [];
+            if (await process.EndedWithinAsync(TimeSpan.FromSeconds(1)).ConfigureAwait(false)) return null;
             if (failure.StatusCode == System.Net.HttpStatusCode.ServiceUnavailable && attemptsLeft > 1)
-                return await ReadAsync(process, what, query, attemptsLeft - 1).ConfigureAwait(false);
+                return await ReadAsync(process, route, attemptsLeft - 1).ConfigureAwait(false);
             throw new HttpRequestException(
-                $"Cannot read /api/v1/{what} from the demo's node at {process.Address}: {failure.Message}", failure);
+                $"Cannot read {route.Path} from the demo's node at {process.Address}: {failure.Message}", failure);
         }
     }
-
-    private static long Number(JsonNode? value) => value is null ? 0 : value.GetValue<long>();
 
     /// <summary>
     /// Counts the calls in a node's module list. As in the node's own counters, a batch handler has the name MODULE.handler.
     /// </summary>
-    internal static Dictionary<(string Module, string Outcome), long> CallsOf(IEnumerable<JsonNode> modules)
+    internal static Dictionary<(string Module, string Outcome), long> CallsOf(IEnumerable<ModuleView> modules)
     {
         var calls = new Dictionary<(string, string), long>();
         foreach (var module in modules)
         {
-            var name = (string)module["module"]!;
-            foreach (var (outcome, count) in Counts(module["calls"])) calls[(name, outcome)] = count;
-            foreach (var (outcome, count) in Counts(module["handler"]?["calls"])) calls[($"{name}.handler", outcome)] = count;
+            var name = module.Module;
+            foreach (var (outcome, count) in module.Calls) calls[(name, outcome)] = count;
+            foreach (var (outcome, count) in module.Handler?.Calls.AsEnumerable() ?? []) calls[($"{name}.handler", outcome)] = count;
         }
 
         return calls;
     }
-
-    private static Dictionary<string, long> Counts(JsonNode? counts) =>
-        counts?.AsObject().ToDictionary(count => count.Key, count => Number(count.Value), StringComparer.Ordinal) ?? [];
 
     /// <summary>The process of one demo node, with its last error line and the work that it reported as unfinished.</summary>
     private sealed class NodeProcess : IAsyncDisposable

@@ -1,5 +1,7 @@
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Engine.Forecasts;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Http.Peers;
 
 namespace Analytics.Actors.Tool.Evaluation;
@@ -54,7 +56,7 @@ internal static class EvaluationJson
         json["skill"] = score.Skill;
         json["yesterday"] = AddErrors([], score.Yesterday);
         json["beside_yesterday"] = AddErrors([], score.Compared);
-        json["best_baseline"] = ScoreJson.Of(baselines.Best);
+        json["best_baseline"] = JsonSerializer.SerializeToNode(ScoreViews.Of(baselines.Best), ApiJson.Options);
         return json;
     }
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using Analytics.Actors.Core.Records.Timestamps;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Texts;
 using CsvHelper;
 
@@ -17,10 +18,9 @@ internal static class HistoryCsv
     private static readonly string[] Leading =
         ["station_id", "module", "time", "batch_id", "revision", "version", "recomputed", "window_start", "forecast_start"];
 
-    /// <param name="entries">The items of the history route's <c>results</c>.</param>
     /// <param name="isForSpreadsheet">True to write text in a form that spreadsheets do not convert to numbers or dates.</param>
     public static async Task WriteAsync(
-        string station, IReadOnlyList<JsonElement> entries, bool isForSpreadsheet, TextWriter output, TextWriter error)
+        string station, IReadOnlyList<PastResultView> entries, bool isForSpreadsheet, TextWriter output, TextWriter error)
     {
         Func<string, string> text = isForSpreadsheet ? SpreadsheetText.AsFormula : SpreadsheetText.AsText;
         // Without a byte order mark, Excel does not read a file as UTF-8.
@@ -29,7 +29,8 @@ internal static class HistoryCsv
             await error.WriteLineAsync(
                 $"A spreadsheet would change the id {station} into a number. For a spreadsheet, pass --spreadsheet instead of --csv.")
                 .ConfigureAwait(false);
-        var (root, depth) = ((int[])[int.MaxValue, 1, 0]).Select(levels => (Root: Layout(entries, levels), levels))
+        var results = entries.Select(entry => entry.Result.Parse()).ToList();
+        var (root, depth) = ((int[])[int.MaxValue, 1, 0]).Select(levels => (Root: Layout(results, levels), levels))
             .First(layout => layout.Root is not null);
         if (depth < int.MaxValue)
             await error.WriteLineAsync(
@@ -40,20 +41,19 @@ internal static class HistoryCsv
         using var line = new StringWriter();
         using var csv = CsvWriter.Create(line, CsvDialect.Format);
         await WriteRowAsync(names.Select(SpreadsheetText.AsText)).ConfigureAwait(false);
-        foreach (var entry in entries)
+        foreach (var (entry, result) in entries.Zip(results))
         {
-            var cells = new string?[names.Count];
-            cells[0] = text(station);
-            for (var index = 1; index < Leading.Length; index++)
-            {
-                var value = entry.GetProperty(Leading[index]);
-                var isTime = Leading[index] is "time" or "forecast_start" && value.ValueKind == JsonValueKind.Number;
-                cells[index] = isTime ? Time(value.GetInt64()) : Cell(value, text);
-            }
-
-            root.Visit(entry.GetProperty("result"), depth, (column, value) => cells[column.Index] = Cell(value, text));
+            string?[] cells =
+            [
+                text(station), text(entry.Module), Time(entry.Time), Optional(entry.BatchId), entry.Revision.ToString(CultureInfo.InvariantCulture),
+                Optional(entry.Version), entry.Recomputed ? "true" : "false", Optional(entry.WindowStart),
+                entry.ForecastStart is { } startMs ? Time(startMs) : null, .. new string?[names.Count - Leading.Length],
+            ];
+            root.Visit(result, depth, (column, value) => cells[column.Index] = Cell(value, text));
             await WriteRowAsync(cells).ConfigureAwait(false);
         }
+
+        string? Optional(string? value) => value is null ? null : text(value);
 
         // The console flushes after every write, so each row is collected first.
         async Task WriteRowAsync(IEnumerable<string?> cells)
@@ -67,13 +67,13 @@ internal static class HistoryCsv
     }
 
     // Returns null if the results need too many columns.
-    private static Column? Layout(IReadOnlyList<JsonElement> entries, int depth)
+    private static Column? Layout(IReadOnlyList<JsonElement> results, int depth)
     {
         var root = new Column();
         var count = 0;
-        foreach (var entry in entries)
+        foreach (var result in results)
         {
-            root.Visit(entry.GetProperty("result"), depth, (column, _) =>
+            root.Visit(result, depth, (column, _) =>
             {
                 if (!column.IsUsed) count++;
                 column.IsUsed = true;

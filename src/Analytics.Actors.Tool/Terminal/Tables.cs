@@ -90,28 +90,25 @@ internal static class Tables
     /// <summary>Returns a value as text, or "-" if there is no value.</summary>
     public static string Text(JsonNode? value) => value?.ToString() is { Length: > 0 } text ? text : "-";
 
-    public static string Count(JsonNode? value) => value is null ? "-" : Number(value).ToString("#,0.#", CultureInfo.InvariantCulture);
+    public static string Count(double? value) => value?.ToString("#,0.#", CultureInfo.InvariantCulture) ?? "-";
 
     public static double Number(JsonNode? value) =>
         value?.GetValueKind() == JsonValueKind.Number ? double.Parse(value.ToJsonString(), CultureInfo.InvariantCulture) : 0;
 
     public static bool IsTrue(JsonNode? value) => value?.GetValueKind() == JsonValueKind.True;
 
-    /// <summary>
-    /// Formats a time in Unix milliseconds or ISO 8601 as UTC. A number from a record that is not a valid time is printed unchanged.
-    /// </summary>
-    public static string Time(JsonNode? time) => time is null ? "-" : RecordTimestamp.Format(time.GetValueKind() == JsonValueKind.String
-        ? DateTimeOffset.Parse(time.GetValue<string>(), CultureInfo.InvariantCulture).ToUnixTimeMilliseconds()
-        : (long)Number(time));
+    /// <summary>Formats a time in Unix milliseconds as UTC. A number from a record that is not a valid time is printed unchanged.</summary>
+    public static string Time(long? ms) => ms is { } time ? RecordTimestamp.Format(time) : "-";
+
+    public static string Time(DateTimeOffset time) => Time(time.ToUnixTimeMilliseconds());
 
     /// <summary>Formats the age of a time in Unix milliseconds.</summary>
-    public static string Ago(JsonNode? ms, DateTimeOffset now) =>
-        ms is null ? "-" : Span((now.ToUnixTimeMilliseconds() - Number(ms)) / 1000);
+    public static string Ago(long? ms, DateTimeOffset now) => ms is { } then ? Span((now.ToUnixTimeMilliseconds() - (double)then) / 1000) : "-";
 
     /// <summary>Formats the time remaining until a time, or its age if it has passed.</summary>
-    public static string Until(JsonNode? ms, DateTimeOffset now) =>
-        ms is null ? "-"
-        : Number(ms) >= now.ToUnixTimeMilliseconds() ? "in " + Span((Number(ms) - now.ToUnixTimeMilliseconds()) / 1000)
+    public static string Until(long? ms, DateTimeOffset now) =>
+        ms is not { } due ? "-"
+        : due >= now.ToUnixTimeMilliseconds() ? "in " + Span((due - now.ToUnixTimeMilliseconds()) / 1000.0)
         : Ago(ms, now) + " ago";
 
     /// <summary>Formats a duration with its two largest units.</summary>
@@ -128,7 +125,7 @@ internal static class Tables
         var days => string.Create(CultureInfo.InvariantCulture, $"{(long)days / 86_400}d{(long)days % 86_400 / 3_600:00}h"),
     };
 
-    public static string Bytes(JsonNode? value) => Number(value) switch
+    public static string Bytes(double value) => value switch
     {
         < 10_000 and var few => few.ToString("0' B'", CultureInfo.InvariantCulture),
         < 10_000_000 and var some => (some / 1_000).ToString("0' kB'", CultureInfo.InvariantCulture),

@@ -2,8 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Analytics.Actors.Node.Http;
-using Analytics.Actors.Node.Http.Monitoring;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Tool.Demo.Verification;
 using Analytics.Actors.Tool.Terminal;
 using Analytics.Actors.Workshop.Bench.Nodes;
@@ -134,7 +133,7 @@ internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDispo
 
     /// <summary>Returns the shards that the node runs, or none while the node does not respond.</summary>
     public async Task<List<ShardView>> RunningShardsAsync(CancellationToken cancellation) =>
-        ApiJson.ReadAll<ShardView>((await GetAsync("shards?scope=node", cancellation).ConfigureAwait(false))?.AsArray()).FindAll(shard => shard.IsRunning);
+        (await GetAsync(ApiRoutes.Cluster.Shards, cancellation).ConfigureAwait(false) ?? []).FindAll(shard => shard.IsRunning);
 
     /// <summary>Waits until the node runs every shard.</summary>
     public async Task AwaitShardsAsync(CancellationToken cancellation)
@@ -152,8 +151,8 @@ internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDispo
     /// <summary>Checks that each record of the log was applied exactly once and that none was rejected.</summary>
     public async Task CheckAsync(BenchLog log, CancellationToken cancellation)
     {
-        var checksums = (await GetAsync("marks?scope=node&limit=10000", cancellation).ConfigureAwait(false))!.AsArray()
-            .Select(entry => AppliedChecksum.Of(entry!));
+        var checksums = (await GetAsync(ApiRoutes.Sources.Marks.With("limit", ListLimit.Largest), cancellation).ConfigureAwait(false))!
+            .Select(AppliedChecksum.Of);
         if (log.Difference(checksums) is { Length: > 0 } difference) throw new BenchFailedException(difference);
         await CheckCountersAsync(cancellation).ConfigureAwait(false);
     }
@@ -161,11 +160,11 @@ internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDispo
     /// <summary>Checks that the node has written no dead letter and has lost no record.</summary>
     public async Task CheckCountersAsync(CancellationToken cancellation)
     {
-        var counters = await GetAsync("counters?scope=node", cancellation).ConfigureAwait(false);
-        if (counters!["dead_letters"]!.AsObject().Count > 0)
-            throw new BenchFailedException($"The node wrote dead letters: {counters["dead_letters"]!.ToJsonString()}");
-        if ((long)counters["missing_records"]! > 0)
-            throw new BenchFailedException($"{counters["missing_records"]} records were lost before reaching their shard.");
+        var counters = await GetAsync(ApiRoutes.Modules.Counters, cancellation).ConfigureAwait(false);
+        if (counters!.DeadLetters.Count > 0)
+            throw new BenchFailedException($"The node wrote dead letters: {ApiJson.Write(counters.DeadLetters)}");
+        if (counters.MissingRecords > 0)
+            throw new BenchFailedException($"{counters.MissingRecords} records were lost before reaching their shard.");
     }
 
     /// <summary>Waits until the node has sent exactly this many uploads. Fails if it sends more.</summary>
@@ -186,14 +185,13 @@ internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDispo
 
     /// <summary>Queries the node's API. Returns null while the node does not respond.</summary>
     /// <exception cref="BenchFailedException">The node's process has exited.</exception>
-    public async Task<JsonNode?> GetAsync(string what, CancellationToken cancellation)
+    public async Task<T?> GetAsync<T>(GetRoute<T> route, CancellationToken cancellation)
+        where T : class
     {
         process.ThrowIfExited();
         try
         {
-            using var response = await http.GetAsync(new Uri(address, $"api/v1/{what}"), cancellation).ConfigureAwait(false);
-            return response.IsSuccessStatusCode
-                ? JsonNode.Parse(await response.Content.ReadAsStringAsync(cancellation).ConfigureAwait(false)) : null;
+            return await http.ReadAsync(route.ForNode(), cancellation, address).ConfigureAwait(false);
         }
         catch (HttpRequestException)
         {
@@ -235,14 +233,12 @@ internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDispo
     /// <summary>Returns the node's progress counters, or null if the node does not respond.</summary>
     public async Task<NodeProgress?> PollAsync(CancellationToken cancellation)
     {
-        if (await GetAsync("counters?scope=node", cancellation).ConfigureAwait(false) is not { } counters) return null;
+        if (await GetAsync(ApiRoutes.Modules.Counters, cancellation).ConfigureAwait(false) is not { } counters) return null;
         var at = Stopwatch.GetTimestamp();
         return new NodeProgress(
-            at, Sum(counters["records_fetched"]), Sum(counters["parts_applied"]), Sum(counters["uploads"]), process.ProcessorSeconds(),
-            (long)counters["checkpoints"]!);
+            at, counters.RecordsFetched.Values.Sum(), counters.PartsApplied.Values.Sum(), counters.Uploads.Values.Sum(), process.ProcessorSeconds(),
+            counters.Checkpoints);
     }
-
-    private static long Sum(JsonNode? counts) => counts!.AsObject().Sum(count => (long)count.Value!);
 
     [GeneratedRegex(@"http://[0-9.]+:[0-9]+/")]
     private static partial Regex ApiAddress();

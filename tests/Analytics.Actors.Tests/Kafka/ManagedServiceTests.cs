@@ -2,7 +2,6 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Authentication;
 using Analytics.Actors.Modules.Diagnostics;
-using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Configuration;
 
 namespace Analytics.Actors.Tests.Kafka;

@@ -13,6 +13,9 @@ public sealed class GeneratedFileTests
     [Fact]
     public void The_schema_of_a_node_matches_its_settings() => Check("cluster-config/node.schema.json", NodeSchema.Generate());
 
+    [Fact]
+    public void The_OpenAPI_document_matches_the_routes() => Check("src/Analytics.Actors.Node/Http/openapi.json", OpenApiDocument.Generate());
+
     private static void Check(string path, JsonNode generated)
     {
         var file = Path.Combine(Repository.Root, path);

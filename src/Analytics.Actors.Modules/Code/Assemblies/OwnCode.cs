@@ -6,7 +6,6 @@ using System.Runtime.Loader;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Modules.Diagnostics;
-using Analytics.Actors.Modules.Workers;
 
 namespace Analytics.Actors.Modules.Code.Assemblies;
 

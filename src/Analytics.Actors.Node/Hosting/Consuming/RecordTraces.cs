@@ -5,7 +5,6 @@ using System.Text.Unicode;
 using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Sources;
 using Analytics.Actors.Modules.Diagnostics;
-using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Metrics;
 
 namespace Analytics.Actors.Node.Hosting.Consuming;

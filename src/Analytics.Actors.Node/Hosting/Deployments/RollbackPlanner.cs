@@ -1,7 +1,6 @@
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Modules.Diagnostics;
-using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Hosting.Administration;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Hosting.Reconfiguration;

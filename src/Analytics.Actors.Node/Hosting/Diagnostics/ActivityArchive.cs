@@ -1,4 +1,4 @@
-using System.Text.Json.Nodes;
+using System.Text.Json;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Storage;
 
@@ -9,6 +9,7 @@ namespace Analytics.Actors.Node.Hosting.Diagnostics;
 internal sealed class ActivityArchive(RecentActivity activity, CheckpointStore store, string session, TimeProvider time)
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(2);
+    private static readonly JsonSerializerOptions Form = new() { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower };
 
     private readonly Lock gate = new();
     private HashSet<ActivityBucket> saved = [];
@@ -27,7 +28,7 @@ internal sealed class ActivityArchive(RecentActivity activity, CheckpointStore s
     public Task FlushAsync() => Task.WhenAny(Save().ContinueWith(_ => Save(), TaskScheduler.Default).Unwrap(), Task.Delay(Limit, time));
 
     /// <summary>Returns the steps of all other processes than the given ones. While the store is unavailable, it uses the last read.</summary>
-    public async Task<IEnumerable<JsonObject>> ReadAsync(IEnumerable<string> except)
+    public async Task<IEnumerable<ActivityBucket>> ReadAsync(IEnumerable<string> except)
     {
         try
         {
@@ -40,13 +41,13 @@ internal sealed class ActivityArchive(RecentActivity activity, CheckpointStore s
         }
 
         HashSet<string> known = [session, .. except];
-        return lastRead.Where(step => !known.Contains(step.Session)).Select(step => JsonNode.Parse(step.Counters)!.AsObject());
+        return lastRead.Where(step => !known.Contains(step.Session)).Select(step => JsonSerializer.Deserialize<ActivityBucket>(step.Counters, Form));
     }
 
     private async Task SaveAsync()
     {
         var steps = activity.Take(NowMs);
-        List<(long, string)> changed = [.. steps.Where(step => !saved.Contains(step)).Select(step => (step.StartMs, step.ToJson().ToJsonString()))];
+        List<(long, string)> changed = [.. steps.Where(step => !saved.Contains(step)).Select(step => (step.StartMs, JsonSerializer.Serialize(step, Form)))];
         if (changed.Count == 0) return;
         try
         {

@@ -13,7 +13,6 @@ using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Positions;
 using Analytics.Actors.Engine.Sources;
 using Analytics.Actors.Modules.Diagnostics;
-using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Hosting.Producing;
 using Analytics.Actors.Node.LogEvents;

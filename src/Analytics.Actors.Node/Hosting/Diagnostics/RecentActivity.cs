@@ -1,31 +1,18 @@
-using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
 using Analytics.Actors.Core.Modules;
 
 namespace Analytics.Actors.Node.Hosting.Diagnostics;
 
-/// <summary>The counters of one time bucket in the last hour.</summary>
+/// <summary>The counters of one time bucket in the last hour. The store holds them as JSON.</summary>
 /// <param name="StartMs">The start of the bucket. It is a multiple of <see cref="RecentActivity.StepMs"/>, so buckets align across nodes.</param>
 /// <param name="Outcomes">The inputs that reached a final outcome. <paramref name="Results"/> of them produced a result.</param>
 /// <param name="Errors">The call attempts that failed or timed out.</param>
 /// <param name="WaitedMs">The total time from a complete input to its outcome.</param>
 /// <param name="LongestMs">The longest time from a complete input to its outcome.</param>
 internal readonly record struct ActivityBucket(
-    long StartMs, long Records, long Outcomes, long Results, long Errors, long DeadLetters, long WaitedMs, long LongestMs, long Uploads = 0)
+    [property: JsonPropertyName("time")] long StartMs, long Records, [property: JsonPropertyName("answers")] long Outcomes, long Results,
+    long Errors, long DeadLetters, long WaitedMs, long LongestMs, long Uploads = 0)
 {
-    /// <summary>Returns the form of the API, which the store also holds.</summary>
-    public JsonObject ToJson() => new()
-    {
-        ["time"] = StartMs,
-        ["records"] = Records,
-        ["answers"] = Outcomes,
-        ["results"] = Results,
-        ["errors"] = Errors,
-        ["dead_letters"] = DeadLetters,
-        ["waited_ms"] = WaitedMs,
-        ["longest_ms"] = LongestMs,
-        ["uploads"] = Uploads,
-    };
-
     /// <summary>Returns these counters with one more call attempt.</summary>
     /// <param name="isFinal">False for an error that is retried.</param>
     public ActivityBucket WithCall(CallOutcomeKind outcome, bool isFinal, long waitedMs)

@@ -1,6 +1,5 @@
 using Analytics.Actors.Engine.Suspensions;
 using Analytics.Actors.Modules.Diagnostics;
-using Analytics.Actors.Modules.Workers;
 using Microsoft.Extensions.Logging;
 
 namespace Analytics.Actors.Node.Hosting.Diagnostics;

@@ -7,7 +7,6 @@ using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Modules.Diagnostics;
-using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Metrics;
 using Analytics.Actors.Storage;

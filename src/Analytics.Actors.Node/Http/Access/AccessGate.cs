@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Http.Peers;
 using Analytics.Actors.Node.LogEvents;
 using Microsoft.AspNetCore.Builder;
@@ -113,7 +114,7 @@ internal sealed class AccessGate(AccessOptions access, Authorizer authorizer, bo
     }
 
     private static string? MissingContentType(HttpContext context) =>
-        context.GetEndpoint()!.Metadata.GetMetadata<RequiredContent>() is { Type: var type }
+        context.GetEndpoint()!.Metadata.GetMetadata<ApiRoute>()?.FileType is { } type
             ? string.Equals(context.Request.ContentType, type, StringComparison.OrdinalIgnoreCase) ? null : type
             : context.Request.HasJsonContentType() || IsGrpc(context.Request) ? null : "application/json";
 

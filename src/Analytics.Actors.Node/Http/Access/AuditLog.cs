@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.LogEvents;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
@@ -52,7 +53,7 @@ internal sealed class AuditLog(Action<ClusterEvent> report, string node, ILogger
     private static async Task<(string By, string Command)> ReadAsync(HttpContext context)
     {
         // An archive is too large to buffer.
-        var text = context.GetEndpoint()?.Metadata.GetMetadata<RequiredContent>() is null ? await ReadBodyAsync(context).ConfigureAwait(false) : "";
+        var text = context.GetEndpoint()?.Metadata.GetMetadata<ApiRoute>()?.FileType is null ? await ReadBodyAsync(context).ConfigureAwait(false) : "";
         var by = "";
         try
         {

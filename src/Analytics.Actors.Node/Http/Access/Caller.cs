@@ -10,9 +10,6 @@ namespace Analytics.Actors.Node.Http.Access;
 /// </summary>
 internal sealed record RequiredRight(Right? Right);
 
-/// <summary>Endpoint metadata of a route whose request body is not JSON. The type must not be one that an HTML form can send.</summary>
-internal sealed record RequiredContent(string Type);
-
 /// <summary>Endpoint metadata of a route that every user of the machine may request while no credentials are configured.</summary>
 internal sealed record OpenToLocalUsers;
 

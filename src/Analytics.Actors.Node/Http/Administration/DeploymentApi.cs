@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Routing;
 using Analytics.Actors.Modules.Code.Archives;
@@ -11,6 +10,7 @@ using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Hosting.Rehearsals;
 using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
 using Analytics.Actors.Node.Http.Access;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Http.Peers;
 using Analytics.Actors.Storage;
 using Microsoft.AspNetCore.Builder;
@@ -23,50 +23,38 @@ namespace Analytics.Actors.Node.Http.Administration;
 /// <summary>The routes that upload, rehearse, deploy and roll back the code of modules, and the route that shows the state of a deployment.</summary>
 internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
 {
-    private const string Root = "/api/v1/modules";
-
-    private const string DeployFormat =
-        """The request body must be {"text": PIPELINE, "archive": HASH, "by": USER, "comment": TEXT, "expected": VERSION (default: the current version)}""";
-
-    private const string RollbackFormat =
-        """The request body must be {"version": VERSION (default: before the last deployment), "by": USER, "comment": TEXT}""";
-
     private AdminServices Admin => node.Admin ?? throw RequestRefusedException.NodeIsStarting();
 
     public void Map(IEndpointRouteBuilder routes, ClusterRoutes cluster)
     {
-        routes.MapGet($"{Root}/archives", (HttpRequest request) => RespondAsync(request, _ =>
-            Task.FromResult(new JsonObject { ["bytes_max"] = CodeArchive.BytesMax, ["platform"] = Platforms.Current }))).Needs(Right.Deploy);
-        routes.MapPost($"{Root}/archives", (HttpRequest request) => RespondAsync(request, UploadAsync)).Needs(Right.Deploy)
-            .WithMetadata(new RequiredContent(CodeArchive.ContentType));
-        routes.MapPost($"{Root}/rehearse", (HttpRequest request) => RespondAsync(request, _ => DeployAsync(request, isRehearsal: true))).Needs(Right.Deploy);
-        routes.MapPost($"{Root}/deploy", (HttpRequest request) => RespondAsync(request, _ => DeployAsync(request, isRehearsal: false))).Needs(Right.Deploy);
-        routes.MapGet($"{Root}/rollback", (HttpRequest request) => RespondAsync(request, PlanRollbackAsync)).Needs(Right.Deploy);
-        routes.MapPost($"{Root}/rollback", (HttpRequest request) => RespondAsync(request, RollBackAsync)).Needs(Right.Deploy);
-        MapForPeers(routes, CodePreparation.Route, request => new CodePreparation(node, peers, Admin.Deployments).RespondAsync(request));
-        MapForPeers(routes, NodeRehearsals.Route, request => new NodeRehearsals(node, peers, Admin.Deployments).RespondAsync(request));
-        cluster.Get(DeploymentView.Route, _ => Task.FromResult<JsonNode>(ApiJson.ToObject(DescribeNode())!), DescribeAsync);
+        RequireDeployments(routes.Serve(ApiRoutes.Modules.UploadLimit, _ => Task.FromResult(new UploadLimitView(CodeArchive.BytesMax, Platforms.Current))));
+        RequireDeployments(routes.Serve(ApiRoutes.Modules.Upload, UploadAsync));
+        RequireDeployments(routes.Serve(ApiRoutes.Modules.Rehearse, (request, order) => DeployAsync(request, order, isRehearsal: true)));
+        RequireDeployments(routes.Serve(ApiRoutes.Modules.Deploy, (request, order) => DeployAsync(request, order, isRehearsal: false)));
+        RequireDeployments(routes.Serve(ApiRoutes.Modules.PlanRollback, PlanRollbackAsync));
+        RequireDeployments(routes.Serve(ApiRoutes.Modules.RollBack, RollBackAsync));
+        RequirePeer(routes.Serve(ApiRoutes.Modules.Prepare, (request, order) =>
+            new CodePreparation(node, peers, Admin.Deployments).RespondAsync(order, request.HttpContext.RequestAborted)));
+        RequirePeer(routes.Serve(ApiRoutes.Modules.Compare, (request, order) =>
+            new NodeRehearsals(node, peers, Admin.Deployments).RespondAsync(order, request.HttpContext.RequestAborted)));
+        routes.ServeResult(ApiRoutes.Modules.Deployment, async request => JsonResponses.Json(ClusterRoutes.IsForNode(request)
+            ? DescribeNode() : await DescribeAsync(await cluster.GatherAsync(request, DescribeNode()), request)));
     }
 
     // The cluster token has only write access, so that its holder cannot deploy.
-    private static void MapForPeers(IEndpointRouteBuilder routes, string route, Func<HttpRequest, Task<JsonObject>> respond) =>
-        routes.MapPost(route, (HttpRequest request) => ConfigurationApi.Respond(() =>
-            Caller.Of(request.HttpContext) is { IsPeer: true } or { Right: Right.Deploy } ? respond(request)
-            : throw new RequestRefusedException(StatusCodes.Status403Forbidden, Authorizer.Requires(Right.Deploy)))).Needs(Right.Steer);
+    private static void RequirePeer(IEndpointConventionBuilder route) =>
+        route.Forbid(context => Caller.Of(context) is { IsPeer: true } or { Right: Right.Deploy } ? null : Authorizer.Requires(Right.Deploy));
 
-    private Task<IResult> RespondAsync(HttpRequest request, Func<HttpRequest, Task<JsonObject>> work) => ConfigurationApi.Respond(async () =>
-    {
-        if (!node.Options.Code.Deploy) throw new RequestRefusedException(StatusCodes.Status403Forbidden, $"On {node.Options.NodeId}, {CodeCache.NotAllowed}.");
-        return await work(request);
-    });
+    private void RequireDeployments(IEndpointConventionBuilder route) =>
+        route.Forbid(_ => node.Options.Code.Deploy ? null : $"On {node.Options.NodeId}, {CodeCache.NotAllowed}.");
 
-    private async Task<JsonObject> UploadAsync(HttpRequest request)
+    private async Task<ArchiveView> UploadAsync(HttpRequest request)
     {
         request.HttpContext.Features.GetRequiredFeature<IHttpMaxRequestBodySizeFeature>().MaxRequestBodySize = CodeArchive.PackedBytesMax;
         try
         {
             var (hash, files, bytes) = await Admin.Deployments.ReceiveAsync(request.Body, request.HttpContext.RequestAborted);
-            return new JsonObject { ["archive"] = hash, ["files"] = files, ["bytes"] = bytes };
+            return new ArchiveView(hash, files, bytes);
         }
         catch (BadHttpRequestException large) when (large.StatusCode == StatusCodes.Status413PayloadTooLarge)
         {
@@ -83,37 +71,30 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
         }
     }
 
-    private async Task<JsonObject> DeployAsync(HttpRequest request, bool isRehearsal)
+    private async Task<DeployedPlanView> DeployAsync(HttpRequest request, DeployOrder order, bool isRehearsal)
     {
-        var (text, archive, expected, author, accepted) = await CommandBody.ReadAsync(request, DeployFormat, body =>
-            body?["text"]?.GetValue<string>() is { } pipeline && CodePreparation.HashIn(body["archive"]) is { } hash
-                ? (pipeline, hash, body["expected"]?.GetValue<long>(), AuthorOf(request, body), AcceptedIn(body))
-                : throw CommandBody.Refused(DeployFormat));
-        var candidate = await Admin.Deployments.ForDeploymentAsync(text, archive, request.HttpContext.RequestAborted) with { Accepted = accepted };
-        return await RunAsync(candidate, expected ?? candidate.Current.Number, author, isRehearsal, request.HttpContext.RequestAborted);
+        var cancellation = request.HttpContext.RequestAborted;
+        var (archive, author, accepted) = (CodePreparation.HashIn(order.Archive), AuthorOf(request, order.By, order.Comment), order.Accepted ?? []);
+        if (accepted.Any(id => id is null || id.Any(c => c <= ' '))) throw CommandBody.Refused("accepted: must be a list of error ids from a rehearsal");
+        var candidate = await Admin.Deployments.ForDeploymentAsync(order.Text, archive, cancellation) with { Accepted = accepted };
+        return await RunAsync(candidate, order.Expected ?? candidate.Current.Number, author, isRehearsal, cancellation);
     }
 
-    private static List<string> AcceptedIn(JsonObject body) => [.. (body["accepted"]?.AsArray() ?? []).Select(entry =>
-        entry?.GetValue<string>() is { } id && id.All(c => c > ' ') ? id
-            : throw CommandBody.Refused("accepted: must be a list of error ids from a rehearsal"))];
-
-    private async Task<JsonObject> PlanRollbackAsync(HttpRequest request)
+    private async Task<PlanView> PlanRollbackAsync(HttpRequest request)
     {
         var candidate = await Admin.Deployments.ForRollbackAsync(ConfigurationApi.VersionIn(request), request.HttpContext.RequestAborted);
         return ConfigurationApi.Plan(await Admin.Configurations.PlanAsync(candidate.Text, request.HttpContext.RequestAborted));
     }
 
-    private async Task<JsonObject> RollBackAsync(HttpRequest request)
+    private async Task<DeployedPlanView> RollBackAsync(HttpRequest request, RollbackOrder order)
     {
-        var (version, expected, author) = await CommandBody.ReadAsync(request, RollbackFormat, body =>
-            body is not null && body["version"]?.GetValue<long>() is var number && number is not <= 0
-                ? (number, body["expected"]?.GetValue<long>(), AuthorOf(request, body))
-                : throw CommandBody.Refused(RollbackFormat));
-        var candidate = await Admin.Deployments.ForRollbackAsync(version, request.HttpContext.RequestAborted);
-        return await RunAsync(candidate, expected ?? candidate.Current.Number, author, isRehearsal: false, request.HttpContext.RequestAborted);
+        if (order.Version <= 0) throw CommandBody.Refused($"version: value {order.Version}: must be a positive integer");
+        var author = AuthorOf(request, order.By, order.Comment);
+        var candidate = await Admin.Deployments.ForRollbackAsync(order.Version, request.HttpContext.RequestAborted);
+        return await RunAsync(candidate, order.Expected ?? candidate.Current.Number, author, isRehearsal: false, request.HttpContext.RequestAborted);
     }
 
-    private async Task<JsonObject> RunAsync(
+    private async Task<DeployedPlanView> RunAsync(
         Candidate candidate, long expected, (string By, string Comment) author, bool isRehearsal, CancellationToken cancellation)
     {
         var planned = await Admin.Configurations.PlanAsync(candidate.Text, cancellation);
@@ -134,18 +115,18 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
 
         // A deployment may follow a rehearsal.
         if (report is null) await RemoveUnusedAsync(candidate.Code.Archive);
-        var response = ConfigurationApi.Applied(applied);
-        if (isRehearsal) response["rehearsal"] = ApiJson.ToObject(report);
-        response["unchanged"] = isUnchanged;
-        response["summary"] = summary;
-        response["deployed_version"] = (isRehearsal ? candidate.Current.Deployment : candidate.Code).Origin;
-        response["changed"] = new JsonArray([.. prepared.Versions.Where(version => version.IsChanged).Select(version => version.Module).Distinct()
-            .Select(name => (JsonNode)name)]);
-        response["restores"] = candidate.Restores;
-        response["loaded"] = new JsonArray([.. prepared.Loaded.Select(name => (JsonNode)name)]);
-        response["restarts"] = ApiJson.ToArray(prepared.Restarts);
-        response["absent"] = new JsonArray([.. prepared.Absent.Select(name => (JsonNode)name)]);
-        return response;
+        return new DeployedPlanView(ConfigurationApi.Applied(applied))
+        {
+            Rehearsal = report,
+            Unchanged = isUnchanged,
+            Summary = summary,
+            DeployedVersion = (isRehearsal ? candidate.Current.Deployment : candidate.Code).Origin,
+            Changed = [.. prepared.Versions.Where(version => version.IsChanged).Select(version => version.Module).Distinct()],
+            Restores = candidate.Restores,
+            Loaded = prepared.Loaded,
+            Restarts = prepared.Restarts,
+            Absent = prepared.Absent,
+        };
     }
 
     private async Task RemoveUnusedAsync(string? archive)
@@ -160,8 +141,8 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
         }
     }
 
-    private static (string By, string Comment) AuthorOf(HttpRequest request, JsonObject body) =>
-        (Caller.Of(request.HttpContext).Sign(CommandBody.Text(body, "by", "somebody")), CommandBody.Text(body, "comment", ""));
+    private static (string By, string Comment) AuthorOf(HttpRequest request, string? by, string? comment) =>
+        (CommandBody.AuthorOrSomebody(request, by), CommandBody.Text(comment, "comment"));
 
     private NodeDeploymentView DescribeNode()
     {
@@ -179,22 +160,19 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
             deployments?.Rollback.IsComparing == true);
     }
 
-    private async Task<JsonNode> DescribeAsync(ClusterResponses responses, HttpRequest request)
+    private async Task<DeploymentView> DescribeAsync(ClusterResponses<NodeDeploymentView> responses, HttpRequest request)
     {
         var (store, cancellation) = (Admin.Deployments.Store, request.HttpContext.RequestAborted);
         // A rollback ends a trial, so this order never shows a module as neither on trial nor rolled back.
         var trials = await store.ReadTrialsAsync(cancellation);
         var deployment = await store.ReadDeploymentAsync(cancellation);
-        var view = ApiJson.ToObject(new DeploymentView(
+        return new DeploymentView(
             await store.ReadConfigurationNumberAsync(cancellation), deployment.Origin, deployment.Archive, [.. trials.Select(Describe)],
-            [.. deployment.Notices.Select(notice => new RollbackView(notice.Module, notice.Text))], Nodes: []))!;
-        // A node of a later release may report more fields.
-        view["nodes"] = new JsonArray([.. responses.Received.Select(response => response.Body.DeepClone())]);
-        return view;
+            [.. deployment.Notices.Select(notice => new RollbackView(notice.Module, notice.Text))],
+            [.. responses.Received.Select(response => response.Body)]);
     }
 
-    private TrialView Describe(CodeTrial trial) => new(trial.Module, trial.Version, trial.PreviousVersion > 0, trial.HasWorked)
-    {
-        Dependents = [.. RehearsalScope.WithDependents(node.Pipeline, [trial.Module]).Skip(1).Select(module => module.Name)],
-    };
+    private TrialView Describe(CodeTrial trial) => new(
+        trial.Module, trial.Version, trial.PreviousVersion > 0, trial.HasWorked,
+        [.. RehearsalScope.WithDependents(node.Pipeline, [trial.Module]).Skip(1).Select(module => module.Name)]);
 }

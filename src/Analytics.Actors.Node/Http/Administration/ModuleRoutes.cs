@@ -1,9 +1,6 @@
-using System.Text.Json.Nodes;
-using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting;
-using Analytics.Actors.Node.Http.Access;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Http.Peers;
-using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 
@@ -12,79 +9,62 @@ namespace Analytics.Actors.Node.Http.Administration;
 /// <summary>The routes that make every node reload a module's code, give up its suspension, or reset its private state.</summary>
 internal sealed class ModuleRoutes(IModuleAccess node, IAdminAccess admin, NodePeers peers)
 {
-    private const string Root = "/api/v1/modules";
-
     // A reset loads every station that has a state.
     private static readonly TimeSpan ResetLimit = TimeSpan.FromMinutes(10);
 
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapPost($"{Root}/reload", (HttpRequest request) => RunOnAllAsync(request, $"{Root}/reload", ReloadAsync)).Needs(Right.Steer);
-        routes.MapPost($"{Root}/skip", (HttpRequest request) => RunOnAllAsync(request, $"{Root}/skip", SkipAsync)).Needs(Right.Steer);
-        routes.MapPost($"{Root}/reset-state", (HttpRequest request) => ConfigurationApi.Respond(() => ResetStateAsync(request))).Needs(Right.Steer);
-    }
-
-    private async Task<JsonObject> ResetStateAsync(HttpRequest request)
-    {
-        var given = await CommandBody.ReadAsync(
-            request, "The request body must be JSON, and its station a string", body => body?["station"]?.GetValue<string>());
-        var station = given is null ? null : node.StationIdOf(given);
-        request.Body.Position = 0;
-        var response = await CollectAsync(request, $"{Root}/reset-state", new JsonObject { ["station"] = station }, ResetLimit, async (module, by) =>
+        routes.Serve(ApiRoutes.Modules.Reload, (request, order) => RunOnAllAsync(request, ApiRoutes.Modules.Reload, order, NodePeers.LoadLimit, ReloadAsync));
+        routes.Serve(ApiRoutes.Modules.Skip, (request, order) => RunOnAllAsync(request, ApiRoutes.Modules.Skip, order, NodePeers.LoadLimit, SkipAsync));
+        routes.Serve(ApiRoutes.Modules.ResetState, async (request, order) =>
         {
-            _ = NodeApi.ModuleOf(node, module, StatusCodes.Status404NotFound);
-            var (count, shards, problem) = await (admin.Admin ?? throw RequestRefusedException.NodeIsStarting()).Stations.ResetStateAsync(module, station, by);
-            return new JsonObject { ["node"] = node.Options.NodeId, ["problem"] = problem, ["stations"] = count, ["shards"] = ApiJson.ToArray(shards) };
+            var station = order.Station is null ? null : node.StationIdOf(order.Station);
+            var response = await RunOnAllAsync(request, ApiRoutes.Modules.ResetState, order with { Station = station }, ResetLimit, ResetStateAsync);
+            var done = response.Nodes.SelectMany(one => one.Shards ?? []).Distinct().Count();
+            return response with { Complete = done == (station is null ? node.Options.Shards : 1) };
         });
-        var done = response["nodes"]!.AsArray().SelectMany(one => ApiJson.ReadAll<int>(one!["shards"]?.AsArray())).Distinct().Count();
-        response["complete"] = done == (station is null ? node.Options.Shards : 1);
-        return response;
     }
 
-    private async Task<JsonObject> ReloadAsync(string module, string by)
+    private async Task<NodeOutcomeView> ResetStateAsync(ModuleOrder order)
     {
-        _ = NodeApi.ModuleOf(node, module, StatusCodes.Status404NotFound);
-        var problem = await node.ReloadModuleAsync(module, by);
-        return new JsonObject
-        {
-            ["node"] = node.Options.NodeId, ["problem"] = problem, ["version"] = node.Modules.VersionOf(module),
-            ["deployed"] = node.Pipeline.Deployment.ArchiveOf(module) is not null,
-        };
+        _ = NodeApi.ModuleOf(node, order.Module, StatusCodes.Status404NotFound);
+        var stations = (admin.Admin ?? throw RequestRefusedException.NodeIsStarting()).Stations;
+        var (count, shards, problem) = await stations.ResetStateAsync(order.Module, order.Station, order.By);
+        return new NodeOutcomeView(node.Options.NodeId, problem, Stations: count, Shards: shards);
+    }
+
+    private async Task<NodeOutcomeView> ReloadAsync(ModuleOrder order)
+    {
+        var module = NodeApi.ModuleOf(node, order.Module, StatusCodes.Status404NotFound).Name;
+        var problem = await node.ReloadModuleAsync(module, order.By);
+        return new NodeOutcomeView(
+            node.Options.NodeId, problem, node.Modules.VersionOf(module), Deployed: node.Pipeline.Deployment.ArchiveOf(module) is not null);
     }
 
     // The name of a module also stands for its batch handler.
-    private Task<JsonObject> SkipAsync(string name, string by)
+    private Task<NodeOutcomeView> SkipAsync(ModuleOrder order)
     {
-        var module = node.Pipeline.Handlers.FirstOrDefault(handler => handler.Name == name) ?? NodeApi.ModuleOf(node, name, StatusCodes.Status404NotFound);
+        var module = node.Pipeline.Handlers.FirstOrDefault(handler => handler.Name == order.Module)
+            ?? NodeApi.ModuleOf(node, order.Module, StatusCodes.Status404NotFound);
         var suspended = new[] { module, module.Handler }.Where(code => code is not null && node.Calls?.Skip(code.Name) == true).ToList();
         var problem = node.Calls is null && node.Options.Roles.Shard ? "the node is starting" : null;
-        return Task.FromResult(new JsonObject { ["node"] = node.Options.NodeId, ["problem"] = problem, ["was_suspended"] = suspended.Count > 0 });
+        return Task.FromResult(new NodeOutcomeView(node.Options.NodeId, problem, WasSuspended: suspended.Count > 0));
     }
 
-    private async Task<IResult> RunOnAllAsync(HttpRequest request, string path, Func<string, string, Task<JsonObject>> runHere) =>
-        JsonResponses.Json(await CollectAsync(request, path, [], NodePeers.LoadLimit, runHere));
-
-    /// <param name="body">Further fields of the request to the other nodes.</param>
-    private async Task<JsonObject> CollectAsync(
-        HttpRequest request, string path, JsonObject body, TimeSpan limit, Func<string, string, Task<JsonObject>> runHere)
+    private async Task<ModuleOrderedView> RunOnAllAsync(
+        HttpRequest request, PostRoute<ModuleOrder, ModuleOrderedView> route, ModuleOrder given, TimeSpan limit,
+        Func<ModuleOrder, Task<NodeOutcomeView>> runHere)
     {
-        var (module, by) = await CommandBody.ReadAsync(request, "module");
-        List<JsonNode> done = [await runHere(module, by)];
-        if (!ClusterRoutes.IsForNode(request))
-        {
-            (body["module"], body["by"]) = (module, by);
-            done.AddRange(await Task.WhenAll(peers.Running.Select(other => RunOnAsync(other.Node, path, body, limit))));
-        }
+        var order = new ModuleOrder(CommandBody.NotEmpty(given.Module, "module"), CommandBody.Author(request, given.By), given.Station);
+        List<NodeOutcomeView> done = [await runHere(order)];
+        if (!ClusterRoutes.IsForNode(request)) done.AddRange(await Task.WhenAll(peers.Running.Select(other => RunOnAsync(other.Node))));
+        return new ModuleOrderedView(order.Module, order.By, done);
 
-        return new JsonObject { ["module"] = module, ["by"] = by, ["nodes"] = new JsonArray([.. done]) };
-    }
-
-    private async Task<JsonNode> RunOnAsync(string other, string path, JsonObject body, TimeSpan limit) =>
-        await peers.SendAsync(other, HttpMethod.Post, path, body, limit, CancellationToken.None) switch
+        async Task<NodeOutcomeView> RunOnAsync(string other) => await peers.PostAsync(other, route, order, limit, CancellationToken.None) switch
         {
-            { Status: StatusCodes.Status200OK } response => response.Body["nodes"]![0]!.DeepClone(),
-            { Status: StatusCodes.Status404NotFound } =>
-                new JsonObject { ["node"] = other, ["problem"] = "the node does not know the module, or its release lacks this command" },
-            _ => new JsonObject { ["node"] = other, ["problem"] = "the node is not responding" },
+            { Body: { } response } => response.Nodes[0],
+            { Status: StatusCodes.Status404NotFound } => new NodeOutcomeView(other, "the node does not know the module"),
+            _ => new NodeOutcomeView(other, "the node is not responding"),
         };
+    }
 }

@@ -1,14 +1,11 @@
-using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Kafka;
-using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Administration;
-using Analytics.Actors.Node.Http.Access;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Http.Monitoring;
 using Analytics.Actors.Node.Http.Peers;
-using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 
@@ -17,37 +14,44 @@ namespace Analytics.Actors.Node.Http.Administration;
 /// <summary>The routes that show and set source positions.</summary>
 internal static class PositionApi
 {
-    public static void Map(IEndpointRouteBuilder routes, ClusterRoutes cluster, IShardAccess node, IAdminAccess admin, string root)
+    public static void Map(IEndpointRouteBuilder routes, ClusterRoutes cluster, IShardAccess node, IAdminAccess admin)
     {
-        cluster.Get($"{root}/sources", async _ => await NodeApi.QueryAsync(node, async () =>
+        cluster.Get(ApiRoutes.Sources.List, async _ => await NodeApi.QueryAsync(node, async () =>
         {
             var sources = PositionViews.Sources(node, await node.Progress.SourcesAsync(), await node.Stored.PositionsAsync());
             return WaitViews.AddTo(sources, await WaitViews.CaptureAsync(node.Shards!));
         }), async (responses, request) =>
         {
             // Only one node lists a partition, but the shards of every node can wait for it.
-            var peers = await cluster.FollowUpAsync(responses, $"{root}/shards", request.HttpContext.RequestAborted);
-            var waits = peers.SelectMany(shards => ApiJson.ReadAll<ShardView>(shards.AsArray())).SelectMany(shard => TopicWait.Read(shard.Waits));
+            var others = responses.Received.Skip(1).Select(response => response.Node);
+            var peers = await cluster.FollowUpAsync(others, ApiRoutes.Cluster.Shards, request.HttpContext.RequestAborted);
+            var waits = peers.SelectMany(shards => shards).SelectMany(shard => TopicWait.Read(shard.Waits));
             var sources = PositionViews.WithStored(node, responses, await NodeApi.QueryAsync(node, node.Stored.PositionsAsync));
             return WaitViews.AddTo(sources, [.. await NodeApi.AskAsync(node, WaitViews.CaptureAsync), .. waits]);
         });
-        cluster.Get($"{root}/positions", async request =>
+        cluster.Get(ApiRoutes.Sources.Positions, async request =>
         {
-            var limit = JsonResponses.Limit(request, 1_000);
+            var limit = JsonResponses.Limit(request);
             return await NodeApi.QueryAsync(node, async () => PositionViews.Positions(
                 node, await node.Progress.SourcesAsync(), await node.Stored.PositionsAsync(), limit));
-        }, (responses, request) => PositionViews.Merged(responses, JsonResponses.Limit(request, 1_000)));
-        routes.MapPost($"{root}/positions", async (HttpRequest request) => JsonResponses.Json(await SetAsync(admin, request))).Needs(Right.Steer);
+        }, (responses, request) => PositionViews.Merged(responses, JsonResponses.Limit(request)));
+        routes.Serve(ApiRoutes.Sources.SetPosition, (request, order) => SetAsync(admin, request, order));
     }
 
-    private static async Task<JsonNode> SetAsync(IAdminAccess node, HttpRequest request)
+    private static async Task<List<PositionSetView>> SetAsync(IAdminAccess node, HttpRequest request, PositionOrder order)
     {
-        var (topic, partition, to, by) = await ReadAsync(request);
+        var (topic, to, by) = (order.Topic, order.To, CommandBody.AuthorOrSomebody(request, order.By));
+        int? partition = order.Partition switch
+        {
+            int number => number,
+            "all" => null,
+            _ => throw CommandBody.Refused("partition: must be a number or \"all\""),
+        };
         if (!PositionText.TryRead(to, node.Pipeline.TimeZone, out var position)) throw CommandBody.Refused($"to: value \"{to}\": must be {PositionText.Form}");
         if (node.Admin?.Positions is not { } positions) throw RequestRefusedException.NodeIsStarting();
         try
         {
-            return PositionViews.Set(await positions.SetAsync(topic, partition, position, to, Caller.Of(request.HttpContext).Sign(by)));
+            return PositionViews.Set(await positions.SetAsync(topic, partition, position, to, by));
         }
         catch (PositionRefusedException wrong)
         {
@@ -57,18 +61,5 @@ internal static class PositionApi
         {
             throw new RequestRefusedException(StatusCodes.Status503ServiceUnavailable, unavailable.Message);
         }
-    }
-
-    private static Task<(string Topic, int? Partition, string To, string By)> ReadAsync(HttpRequest request)
-    {
-        const string must = """The request body must be {"topic": NAME, "to": POSITION, "partition": NUMBER or "all", "by": USER}""";
-        return CommandBody.ReadAsync(request, must, body =>
-        {
-            if (body is null) throw CommandBody.Refused(must);
-            var by = CommandBody.Text(body, "by", "somebody");
-            return body["topic"]?.GetValue<string>() is { } topic && body["to"]?.GetValue<string>() is { } to && body["partition"] is { } partition
-                ? (topic, $"{partition}" == "all" ? (int?)null : partition.GetValue<int>(), to, by)
-                : throw CommandBody.Refused(must);
-        });
     }
 }

@@ -1,9 +1,9 @@
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Http.Access;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Http.Monitoring;
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
@@ -36,8 +36,8 @@ internal static class EngineRoutes
         application.MapGrpcReflectionService().Needs(Right.Read);
         // Like /health/ready, this serves load balancers.
         application.MapGrpcHealthChecksService().AllowAnyone();
-        application.MapGet("/health", async (HttpRequest request) => health.Respond(await health.DescribeAsync().ConfigureAwait(false), request.HttpContext))
-            .ForMonitoring();
+        application.ServeResult(ApiRoutes.Health.Report, async request =>
+            health.Respond(await health.DescribeAsync().ConfigureAwait(false), request.HttpContext)).WithMetadata(new OpenToLocalUsers());
         health.MapStatus(application);
     }
 }

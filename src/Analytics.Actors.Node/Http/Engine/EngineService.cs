@@ -5,7 +5,6 @@ using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Http.Engine.Protocol;
 using Analytics.Actors.Node.Http.Monitoring;
-using Analytics.Actors.Node.Http.Peers;
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Grpc.Core;
@@ -25,11 +24,11 @@ internal sealed class EngineService(INodeInfo node, NodeHealth nodeHealth, Modul
         var health = await nodeHealth.DescribeAsync().ConfigureAwait(false);
         return new HealthCheckResponse
         {
-            Status = health["status"]!.ToString(),
+            Status = health.Status,
             Node = node.Options.NodeId,
             Version = NodeApi.Version,
-            Stations = (long)ClusterMerge.Number(health["station_count"]),
-            Problems = { health["problems"]!.AsArray().Select(problem => problem!.ToString()) },
+            Stations = health.StationCount,
+            Problems = { health.Problems },
         };
     }
 

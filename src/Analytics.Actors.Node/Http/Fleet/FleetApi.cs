@@ -1,10 +1,7 @@
-using System.Text.Json.Nodes;
-using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Loop;
-using Analytics.Actors.Node.Http.Access;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Http.Peers;
-using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 
@@ -20,31 +17,27 @@ internal sealed class FleetApi(IShardAccess node, INodeStatus status, NodePeers 
 
     private readonly FleetReader reader = new(node.Stored, TimeProvider.System, pauseFactor: 20, maxAge: TimeSpan.FromSeconds(10));
 
-    public void Map(IEndpointRouteBuilder routes, string root)
+    public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapGet($"{root}/fleet", async (HttpRequest request) => JsonResponses.Json(await ListAsync(request))).Needs(Right.Read);
-        routes.MapGet($"{root}/fleet.csv", async (HttpRequest request) =>
-            Results.File(FleetCsv.Write((await MatchAsync(request)).Stations), "text/csv; charset=utf-8", "fleet.csv")).Needs(Right.Read);
+        routes.Serve(ApiRoutes.Stations.Fleet, ListAsync);
+        routes.ServeResult(ApiRoutes.Stations.FleetFile, async request =>
+            Results.File(FleetCsv.Write((await MatchAsync(request)).Stations), "text/csv; charset=utf-8", "fleet.csv"));
     }
 
     /// <summary>
     /// Adds the fleet's summary and the figures of each station to a page of the station list, if they exist and can be read in time.
     /// </summary>
-    public async Task<JsonNode> AddToAsync(JsonObject page, HttpRequest request)
+    public async Task<StationsView> AddToAsync(StationsView page, HttpRequest request)
     {
         if (ReliabilityViews.Of(node.Pipeline) is not { Count: > 0 } views) return page;
         if (await TryReadAsync(views, request) is not var (fleet, summary)) return page;
         var byId = fleet.Stations.ToDictionary(station => station.Id, StringComparer.Ordinal);
-        foreach (var line in page["stations"]!.AsArray())
-        {
-            if (byId.TryGetValue((string)line!["station"]!, out var station)) line["reliability"] = FleetJson.Station(station);
-        }
-
-        page["fleet"] = summary;
-        return page;
+        var lines = page.Stations.Select(line =>
+            byId.TryGetValue(line.Station, out var station) ? line with { Reliability = FleetViews.Station(station) } : line);
+        return page with { Stations = [.. lines], Fleet = summary };
     }
 
-    private async Task<(FleetQuery Query, JsonObject? Summary, List<FleetStation> Stations)> MatchAsync(HttpRequest request)
+    private async Task<(FleetQuery Query, FleetView? Summary, List<FleetStation> Stations)> MatchAsync(HttpRequest request)
     {
         var views = ReliabilityViews.Of(node.Pipeline);
         var query = FleetQuery.Of(node, request, views);
@@ -53,19 +46,15 @@ internal sealed class FleetApi(IShardAccess node, INodeStatus status, NodePeers 
         return (query, summary, query.Apply(fleet?.Stations ?? []));
     }
 
-    private async Task<JsonObject> ListAsync(HttpRequest request)
+    private async Task<FleetPageView> ListAsync(HttpRequest request)
     {
         var (query, summary, matching) = await MatchAsync(request);
-        return new JsonObject
-        {
-            ["fleet"] = summary,
-            ["matching"] = matching.Count,
-            ["stations"] = new JsonArray([.. matching.Skip(query.Offset).Take(query.Limit).Select(FleetJson.Station)]),
-            ["next_offset"] = matching.Count - query.Limit > query.Offset ? query.Offset + query.Limit : null,
-        };
+        return new FleetPageView(
+            summary, matching.Count, [.. matching.Skip(query.Offset).Take(query.Limit).Select(FleetViews.Station)],
+            NextOffset: matching.Count - query.Limit > query.Offset ? query.Offset + query.Limit : null);
     }
 
-    private async Task<(FleetSnapshot Fleet, JsonObject Summary)?> TryReadAsync(IReadOnlyList<SourceViews> views, HttpRequest request)
+    private async Task<(FleetSnapshot Fleet, FleetView Summary)?> TryReadAsync(IReadOnlyList<SourceViews> views, HttpRequest request)
     {
         try
         {
@@ -79,7 +68,7 @@ internal sealed class FleetApi(IShardAccess node, INodeStatus status, NodePeers 
     }
 
     /// <param name="wait">How long to wait for the store, within the time limit of every query.</param>
-    private async Task<(FleetSnapshot Fleet, JsonObject Summary)> ReadAsync(
+    private async Task<(FleetSnapshot Fleet, FleetView Summary)> ReadAsync(
         IReadOnlyList<SourceViews> views, PeriodChoice period, HttpRequest request, TimeSpan wait)
     {
         var isForNode = ClusterRoutes.IsForNode(request);
@@ -92,6 +81,6 @@ internal sealed class FleetApi(IShardAccess node, INodeStatus status, NodePeers 
         var fleet = await reading;
         var silences = freshness.Silences.Select(silence => (silence.Topic, silence.SinceMs));
         string[] warnings = [.. SourceSilences.Warnings(node.Pipeline, silences), .. freshness.Warnings];
-        return (fleet, FleetJson.Summary(fleet, warnings));
+        return (fleet, FleetViews.Summary(fleet, warnings));
     }
 }

@@ -1,8 +1,7 @@
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Node.Hosting;
-using Analytics.Actors.Node.Http.Monitoring;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Http.Peers;
-using Microsoft.AspNetCore.Http;
 using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Node.Http.Fleet;
@@ -37,16 +36,14 @@ internal sealed record FleetFreshness(long AtMs, IReadOnlyList<ShardSilence> Sil
         IShardAccess node, INodeStatus status, NodePeers? peers, IReadOnlyList<SourceViews> views, int shardCount, CancellationToken cancellation)
     {
         var shards = await NodeApi.ShardsAsync(node);
-        var (responses, silent) = peers is null
-            ? ([], [])
-            : await peers.AskAllAsync("/api/v1/shards", response => response.Status == StatusCodes.Status200OK, cancellation);
-        shards.AddRange(ApiJson.ReadAll<ShardView>(responses.SelectMany(ClusterMerge.Take)));
+        var others = peers is null ? new([], []) : await peers.AskAllAsync(ApiRoutes.Cluster.Shards, cancellation);
+        shards.AddRange(others.Items());
         List<string> topics = [.. views.Select(view => view.Source)];
         var silences = shards.SelectMany(shard => shard.SilentSources ?? [], (shard, source) => new ShardSilence(shard.Shard, source.Topic, source.Since));
         var sources = shards.SelectMany(shard => SourceFreshness.Read(shard, topics));
         return new FleetFreshness(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), [.. silences], [.. sources])
         {
-            Failures = [.. FailuresOf(status, topics, shardCount, shards)], UnreachableNodes = [.. silent.Select(row => row.Entry.Node)],
+            Failures = [.. FailuresOf(status, topics, shardCount, shards)], UnreachableNodes = [.. others.Silent.Select(row => row.Entry.Node)],
         };
     }
 

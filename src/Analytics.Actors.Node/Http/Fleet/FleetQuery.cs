@@ -40,7 +40,7 @@ internal sealed record FleetQuery(
             node.StationIdOf(request.Query["prefix"].ToString()), Integer(request, "shard", node.Options.Shards - 1), StatesOf(request),
             Fraction(request, "uptime_below"), Integer(request, "min_failed", int.MaxValue), sort ?? Sorts[0],
             Choice(request, "reverse", ["true", "false"]) == "true", Integer(request, "offset", int.MaxValue) ?? 0,
-            JsonResponses.Limit(request, 50))
+            JsonResponses.Limit(request))
         {
             Site = request.Query["site"].ToString() is { Length: > 0 } site ? site : null,
         };

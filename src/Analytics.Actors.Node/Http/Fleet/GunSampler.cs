@@ -27,7 +27,7 @@ internal sealed class GunSampler(IShardAccess node)
         void Publish(FleetSnapshot snapshot)
         {
             var stations = snapshot.Stations.ToLookup(station => station.Shard);
-            foreach (var shard in snapshot.Request.Shards.Where(owned.Contains)) metrics.Set(shard, FleetJson.CountByState(stations[shard.Value]));
+            foreach (var shard in snapshot.Request.Shards.Where(owned.Contains)) metrics.Set(shard, FleetViews.CountByState(stations[shard.Value]));
         }
     }
 }

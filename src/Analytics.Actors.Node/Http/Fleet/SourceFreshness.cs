@@ -2,6 +2,7 @@ using System.Text.Json.Serialization;
 using Analytics.Actors.Engine.Progress;
 using Analytics.Actors.Engine.Views;
 using Analytics.Actors.Node.Hosting.Consuming;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Http.Monitoring;
 
 namespace Analytics.Actors.Node.Http.Fleet;
@@ -9,8 +10,10 @@ namespace Analytics.Actors.Node.Http.Fleet;
 /// <summary>How current the stored states of one shard are for one OCPP source.</summary>
 /// <param name="DelayMs">How long records have waited to be read, applied or stored.</param>
 /// <param name="NewestMs">The timestamp of the newest record, or 0.</param>
+/// <param name="IsReplaying">True while records with old timestamps arrive.</param>
 internal sealed record SourceFreshness(
     string Topic, long Lag, long DelayMs, [property: JsonPropertyName("newest")] long NewestMs, [property: JsonPropertyName("replaying")] bool IsReplaying)
+    : ApiRecord
 {
     /// <summary>Runs on the thread of the shard's executor.</summary>
     public static List<SourceFreshness> Describe(

@@ -1,9 +1,9 @@
-using System.Text.Json.Nodes;
 using Analytics.Actors.Charging;
 using Analytics.Actors.Charging.Uptime;
 using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Windows;
+using Analytics.Actors.Node.Http.Contract;
 
 namespace Analytics.Actors.Node.Http.Fleet;
 
@@ -29,7 +29,7 @@ internal static class StationReliability
 {
     /// <param name="windowOf">Returns the station's window of a topic.</param>
     /// <returns>Null if the station has no gun in the views.</returns>
-    public static JsonObject? Of(
+    public static FleetStationView? Of(
         string id, int shard, IReadOnlyList<SourceViews> views, UptimePolicy policy, Func<string?, CapturedGuns> windowOf, long nowMs)
     {
         PeriodChoice recent = default;
@@ -48,69 +48,49 @@ internal static class StationReliability
         var guns = found.GroupBy(entry => entry.Gun.Key)
             .Select(same => (Gun: FleetGun.Merge([.. same.Select(entry => entry.Gun)]), same.MaxBy(entry => entry.Gun.Recency).Source))
             .ToList();
-        var json = FleetJson.Station(new FleetStation(id, shard, [.. guns.Select(entry => entry.Gun)]));
+        var station = FleetViews.Station(new FleetStation(id, shard, [.. guns.Select(entry => entry.Gun)]));
+        List<FleetGunView> detailed = [];
         List<(GunAvailability Timeline, long FromMs)> timelines = [];
-        foreach (var (shown, (gun, source)) in json["guns"]!.AsArray().Zip(guns))
+        foreach (var (shown, (gun, source)) in station.Guns.Zip(guns))
         {
             var period = recent.At(source.Clock, nowMs);
             var own = windowOf(source.Availability).Timelines.FirstOrDefault(timeline => timeline.Gun == gun.Name);
-            shown!["timeline"] = Timeline(own?.Intervals ?? [], period);
-            shown["outages"] = Outages(own?.Intervals ?? [], period);
+            detailed.Add(shown with { Timeline = Timeline(own?.Intervals ?? [], period), Outages = Outages(own?.Intervals ?? [], period) });
             if (own is not null) timelines.Add((own, period.FromMs));
         }
 
         var chargers = timelines.GroupBy(entry => entry.Timeline.Charger)
             .Select(same => same.MaxBy(entry => (entry.Timeline.Basis is not null, FleetGun.RecencyOf(entry.Timeline.Intervals))));
-        json["chargers"] = new JsonArray([.. chargers.Select(entry => Charger(entry.Timeline, entry.FromMs))]);
-        json["time"] = nowMs;
-        json["time_zone"] = guns[0].Source.Clock.Text;
-        json["period_days"] = recent.At(guns[0].Source.Clock, nowMs).Days;
-        json["period_start"] = views.Min(source => recent.At(source.Clock, nowMs).FromMs);
-        json["recent_failures"] = new JsonArray([.. failures.OrderByDescending(attempt => attempt.StartMs).Select(Failure)]);
-        return json;
+        return station with
+        {
+            Guns = detailed,
+            Chargers = [.. chargers.Select(entry => Charger(entry.Timeline, entry.FromMs))],
+            Time = nowMs,
+            TimeZone = guns[0].Source.Clock.Text,
+            PeriodDays = recent.At(guns[0].Source.Clock, nowMs).Days,
+            PeriodStart = views.Min(source => recent.At(source.Clock, nowMs).FromMs),
+            RecentFailures = [.. failures.OrderByDescending(attempt => attempt.StartMs).Select(Failure)],
+        };
     }
 
     // An interval keeps its real start, so that the length of an outage that began before the period is known.
-    private static JsonArray Timeline(IReadOnlyList<GunInterval> intervals, FleetPeriod period) =>
+    private static List<GunIntervalView> Timeline(IReadOnlyList<GunInterval> intervals, FleetPeriod period) =>
     [
-        .. FleetGun.Within(intervals, period).Select(part => new JsonObject
-        {
-            ["start"] = part.Interval.StartMs,
-            ["end"] = part.UntilMs,
-            ["state"] = ReliabilityJson.NameOf(part.Interval.State),
-            ["error_codes"] = FleetJson.Texts(part.Interval.ErrorCodes),
-        }),
+        .. FleetGun.Within(intervals, period)
+            .Select(part => new GunIntervalView(part.Interval.StartMs, part.UntilMs, ReliabilityJson.NameOf(part.Interval.State), part.Interval.ErrorCodes)),
     ];
 
-    private static JsonArray Outages(IReadOnlyList<GunInterval> intervals, FleetPeriod period) =>
+    private static List<GunOutageView> Outages(IReadOnlyList<GunInterval> intervals, FleetPeriod period) =>
     [
         .. Outage.Of(intervals, period.UntilMs).Where(outage => (outage.EndMs ?? long.MaxValue) > period.FromMs)
-            .Select(outage => new JsonObject
-            {
-                ["start"] = outage.StartMs,
-                ["end"] = outage.EndMs,
-                ["down_ms"] = outage.DownMs,
-                ["causes"] = FleetJson.Texts(outage.Causes),
-                ["error_codes"] = FleetJson.Texts(outage.ErrorCodes),
-            }),
+            .Select(outage => new GunOutageView(outage.StartMs, outage.EndMs, outage.DownMs, [.. outage.Causes], [.. outage.ErrorCodes])),
     ];
 
     // State that an earlier release has stored has no basis until the charger's next message.
-    private static JsonObject Charger(GunAvailability gun, long fromMs) => new()
-    {
-        ["charger"] = gun.Charger,
-        ["offline_after_ms"] = gun.Basis?.OfflineAfterMs,
-        ["offline_after_source"] = gun.Basis is null ? null : ReliabilityJson.NameOf(gun.Basis.Source),
-        ["warnings"] = new JsonArray(
-            [.. gun.Basis.WarningsSince(fromMs).Select(warning => new JsonObject { ["kind"] = warning.Kind, ["time"] = warning.TimeMs })]),
-    };
+    private static ChargerView Charger(GunAvailability gun, long fromMs) => new(
+        gun.Charger, gun.Basis?.OfflineAfterMs, gun.Basis is null ? null : ReliabilityJson.NameOf(gun.Basis.Source),
+        [.. gun.Basis.WarningsSince(fromMs).Select(warning => new ChargerWarningView(warning.Kind, warning.TimeMs))]);
 
-    private static JsonObject Failure(ChargeAttempt attempt) => new()
-    {
-        ["gun"] = attempt.Gun,
-        ["start"] = attempt.StartMs,
-        ["end"] = attempt.EndMs,
-        ["reason"] = ReliabilityJson.NameOf(attempt.Failure),
-        ["error_codes"] = FleetJson.Texts(attempt.ErrorCodes),
-    };
+    private static FailedAttemptView Failure(ChargeAttempt attempt) =>
+        new(attempt.Gun, attempt.StartMs, attempt.EndMs, ReliabilityJson.NameOf(attempt.Failure), attempt.ErrorCodes);
 }

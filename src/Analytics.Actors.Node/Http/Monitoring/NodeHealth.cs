@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Windows.Validation;
@@ -10,11 +9,11 @@ using Analytics.Actors.Node.Hosting.Consuming;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Http.Access;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Http.Fleet;
 using Analytics.Actors.Node.Http.Peers;
 using Analytics.Actors.Node.Http.Stations;
 using Analytics.Actors.Node.Texts;
-using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 
@@ -43,7 +42,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
     public static NodeHealth Of(NodeFacade node) => new(node, node, node, node, node);
 
     /// <summary>Returns this node's own health report, in which <c>nodes</c> lists only this node.</summary>
-    public async Task<JsonObject> DescribeAsync()
+    public async Task<HealthView> DescribeAsync()
     {
         List<string> critical = [], minor = [];
         var isReady = await node.IsReadyAsync().ConfigureAwait(false);
@@ -130,98 +129,60 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
             : isStarting ? "starting"
             : minor.Count > 0 || !isReady ? "degraded"
             : "healthy";
-        var health = new JsonObject
+        var id = node.Options.NodeId;
+        var own = new NodeShardsView(id, status, [.. view.Shards.Select(slot => new ShardPhaseView(slot.Shard.Value, Name(slot.Phase), slot.Epoch?.Value))]);
+        var versions = node.Pipeline.Modules.Keys.Select(module => (Module: module, Version: modules.Modules.VersionOf(module)))
+            .Where(loaded => loaded.Version is not null).ToDictionary(loaded => loaded.Module, loaded => loaded.Version!);
+        var lags = node.Observer.Metrics.History.Lag();
+        return new HealthView(
+            status, DateTimeOffset.UtcNow, NodeApi.Version, id, node.Options.Group, node.StartedAt == default ? null : node.StartedAt,
+            conditions.ConfigurationVersion, mainLoop, consumer, producer, store, waitsFor, [own], view.Stations,
+            [.. stuck.Select(call => new StuckCallView(call.Module, call.Station, Math.Round(call.Seconds, 3)))], [.. critical, .. minor], notes)
         {
-            ["status"] = status,
-            ["timestamp"] = DateTimeOffset.UtcNow.ToString("O"),
-            ["version"] = NodeApi.Version,
-            ["node"] = node.Options.NodeId,
-            ["group"] = node.Options.Group,
-            ["started"] = node.StartedAt == default ? null : node.StartedAt.ToString("O"),
-            ["configuration_version"] = conditions.ConfigurationVersion,
-            ["main_loop"] = mainLoop,
-            ["consumer"] = consumer,
-            ["producer"] = producer,
-            ["store"] = store,
-            ["waits_for"] = waitsFor,
-            ["nodes"] = new JsonArray(new JsonObject
-            {
-                ["node"] = node.Options.NodeId,
-                ["status"] = status,
-                ["shards"] = new JsonArray([.. view.Shards.Select(slot => (JsonNode)new JsonObject
-                {
-                    ["shard"] = slot.Shard.Value,
-                    ["phase"] = Name(slot.Phase),
-                    ["epoch"] = slot.Epoch?.Value,
-                })]),
-            }),
-            ["station_count"] = view.Stations,
-            ["stuck_calls"] = new JsonArray([.. stuck.Select(call => (JsonNode)new JsonObject
-            {
-                ["module"] = call.Module,
-                ["station"] = call.Station,
-                ["seconds"] = Math.Round(call.Seconds, 3),
-            })]),
-            ["problems"] = new JsonArray([.. critical.Concat(minor).Select(text => (JsonNode)text)]),
-            ["notes"] = new JsonArray([.. notes.Select(text => (JsonNode)text)]),
+            Outages = view.Outages.NullIfEmpty(),
+            ModuleVersions = versions.Count == 0 ? null : versions,
+            History = lags.Count == 0 ? null : new HistoryLagView(id, lags.Sum(lag => lag.Records), lags.Max(lag => lag.Seconds)),
         };
-        OutageView.Write(view.Outages, health);
-        var versions = node.Pipeline.Modules.Keys.Select(module => KeyValuePair.Create(module, (JsonNode?)modules.Modules.VersionOf(module)));
-        if (new JsonObject(versions.Where(version => version.Value is not null)) is { Count: > 0 } loaded) health["module_versions"] = loaded;
-        if (node.Observer.Metrics.History.Lag() is { Count: > 0 } lags)
-        {
-            health["history"] = new JsonObject
-            {
-                ["node"] = node.Options.NodeId,
-                ["lag_records"] = lags.Sum(lag => lag.Records),
-                ["lag_seconds"] = lags.Max(lag => lag.Seconds),
-            };
-        }
-
-        return health;
     }
 
     /// <summary>
     /// Merges the other nodes' shards, stations, stuck calls and problems into this node's report. The status remains this node's own,
     /// except that an unresponsive node or an outage of a module degrades it, because an operator must investigate.
     /// </summary>
-    public static JsonObject Merged(ClusterResponses responses)
+    public static HealthView Merged(ClusterResponses<HealthView> responses)
     {
-        var health = responses.Received[0].Body.AsObject();
-        var nodes = health["nodes"]!.AsArray();
-        var stuck = health["stuck_calls"]!.AsArray();
-        var outages = OutageView.Merge(responses.Received.SelectMany(response => OutageView.In(response.Body)));
-        var problems = new JsonArray([.. OutageView.OtherProblems(health).Concat(outages.Select(outage => outage.Text)).Select(text => (JsonNode)text)]);
-        health["problems"] = problems;
-        OutageView.Write(outages, health);
-        var notes = health["notes"]!.AsArray();
-        var stations = ClusterMerge.Number(health["station_count"]);
-        foreach (var response in responses.Received.Skip(1))
+        var reports = responses.Received.Select(response => response.Body).ToList();
+        var own = reports[0];
+        var outages = OutageViews.Merge(reports.SelectMany(report => report.Outages ?? []));
+        List<string> problems = [.. OutageViews.OtherProblems(own.Problems, own.Outages), .. outages.Select(outage => outage.Text)];
+        List<string> notes = [.. own.Notes];
+        foreach (var other in reports.Skip(1))
         {
-            stations += ClusterMerge.Number(response.Body["station_count"]);
-            foreach (var entry in response.Body["nodes"] as JsonArray ?? []) nodes.Add(entry?.DeepClone());
-            foreach (var call in response.Body["stuck_calls"] as JsonArray ?? []) stuck.Add(call?.DeepClone());
-            foreach (var problem in OutageView.OtherProblems(response.Body)) problems.Add($"{response.Node}: {problem}");
-            if (response.Body["history"] is { } history) health["history"] = history.DeepClone();
+            problems.AddRange(OutageViews.OtherProblems(other.Problems, other.Outages).Select(problem => $"{other.Node}: {problem}"));
             // Report a note only once if several nodes have it.
-            foreach (var note in response.Body["notes"] as JsonArray ?? [])
-            {
-                if (!notes.Any(known => known?.ToString() == note?.ToString())) notes.Add($"{response.Node}: {note}");
-            }
+            notes.AddRange(other.Notes.Except(own.Notes).Select(note => $"{other.Node}: {note}"));
         }
 
-        foreach (var difference in DifferentVersions(responses.Received.Select(response => (response.Node, response.Body)))) notes.Add(difference);
+        notes.AddRange(DifferentVersions(reports.Select(report => (report.Node, report.ModuleVersions))));
+        var nodes = reports.SelectMany(report => report.Nodes).ToList();
         foreach (var silent in responses.Silent)
         {
-            nodes.Add(ClusterMerge.Stale(new JsonObject { ["status"] = "unreachable", ["shards"] = new JsonArray() }, silent.Entry.Node,
-                silent.AgeMs / 1000.0));
+            nodes.Add(new NodeShardsView(silent.Entry.Node, "unreachable", []) { Stale = true, AgeSeconds = silent.AgeMs / 1000.0 });
             problems.Add($"Node {silent.Entry.Node} is not responding. Its last heartbeat was {silent.AgeMs / 1000.0:0.#} s ago.");
             if (responses.ErrorOf(silent) is { } error) problems.Add(error);
         }
 
-        health["station_count"] = stations;
-        if (responses.Silent.Count + outages.Count > 0 && health["status"]!.ToString() == "healthy") health["status"] = "degraded";
-        return health;
+        return own with
+        {
+            Status = own.Status == "healthy" && responses.Silent.Count + outages.Count > 0 ? "degraded" : own.Status,
+            Nodes = nodes,
+            StationCount = reports.Sum(report => report.StationCount),
+            StuckCalls = [.. reports.SelectMany(report => report.StuckCalls)],
+            Problems = problems,
+            Notes = notes,
+            Outages = outages.NullIfEmpty(),
+            History = reports.Select(report => report.History).LastOrDefault(history => history is not null),
+        };
     }
 
     public static string DescribeVersions(string module, ILookup<string, string> nodesByVersion) =>
@@ -230,31 +191,33 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         + $". Copy the same files to all nodes, and run: analytics modules reload {module}";
 
     /// <summary>Responds with 503 if the node cannot work. Another user of the machine gets no texts, because they name stations and quote errors.</summary>
-    public IResult Respond(JsonObject health, HttpContext context)
+    public IResult Respond(HealthView health, HttpContext context)
     {
         if (node.Options.Access.IsOpen && !LocalUsers.IsOwner(context))
-        {
-            foreach (var list in (string[])["problems", "notes", "stuck_calls"]) health[list] = new JsonArray();
-            health["waits_for"] = null;
-            health.Remove("outages");
-        }
-
-        var isUp = health["status"]!.ToString() is not ("unhealthy" or "stopping");
-        return JsonResponses.Json(health, isUp ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable);
+            health = health with { Problems = [], Notes = [], StuckCalls = [], WaitsFor = null, Outages = null };
+        return Probe(health, health.Status is not ("unhealthy" or "stopping"));
     }
 
     /// <summary>Maps the probes for supervisors and load balancers. Every port that reports health serves them.</summary>
     public void MapStatus(IEndpointRouteBuilder routes)
     {
-        routes.MapGet("/health/live", () => Live()).AllowAnyone();
-        routes.MapGet("/health/ready", () => ReadyAsync()).AllowAnyone();
+        routes.ServeResult(ApiRoutes.Health.Live, _ => Task.FromResult(Live()));
+        routes.ServeResult(ApiRoutes.Health.Ready, _ => ReadyAsync());
     }
 
     /// <summary>Responds to the liveness probe, which passes if no thread of the node has ended unexpectedly.</summary>
-    public IResult Live() => Status(node.FailureReason is null, "live");
+    public IResult Live()
+    {
+        var isLive = node.FailureReason is null;
+        return Probe(new LiveView(isLive), isLive);
+    }
 
     /// <summary>Responds to the readiness probe, which passes if everything that is assigned to this node is running.</summary>
-    public async Task<IResult> ReadyAsync() => Status(await node.IsReadyAsync().ConfigureAwait(false), "ready");
+    public async Task<IResult> ReadyAsync()
+    {
+        var isReady = await node.IsReadyAsync().ConfigureAwait(false);
+        return Probe(new ReadyView(isReady), isReady);
+    }
 
     public static string Name(ShardPhase phase) => phase switch
     {
@@ -265,17 +228,16 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         _ => throw new ArgumentOutOfRangeException(nameof(phase), phase, "Unknown shard phase."),
     };
 
-    /// <param name="reports">The health report or the status of each node.</param>
-    public static IEnumerable<string> DifferentVersions(IEnumerable<(string Node, JsonNode Body)> reports) =>
-        from response in reports
-        from module in response.Body["module_versions"] as JsonObject ?? []
-        group (Version: $"{module.Value}", response.Node) by module.Key into module
+    public static IEnumerable<string> DifferentVersions(IEnumerable<(string Node, IReadOnlyDictionary<string, string>? Versions)> reports) =>
+        from report in reports
+        from module in report.Versions?.AsEnumerable() ?? []
+        group (Version: module.Value, report.Node) by module.Key into module
         let nodesByVersion = module.ToLookup(loaded => loaded.Version, loaded => loaded.Node)
         where nodesByVersion.Count > 1
         select DescribeVersions(module.Key, nodesByVersion);
 
-    private static IResult Status(bool good, string name) =>
-        JsonResponses.Json(new JsonObject { [name] = good }, good ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable);
+    private static IResult Probe(ApiRecord report, bool isGood) =>
+        JsonResponses.Json(report, isGood ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable);
 
     private async Task<(LoopView View, string State)> AskLoopAsync(List<string> critical)
     {
@@ -296,7 +258,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
                 shard => (shard.StationCount, LastTimeMs: shard.LastDeadLetterMs, Dropped: shard.DroppedDeadLetters,
                     Silences: shard.SilentSources.ToList(), Queues: SlowModules.QueuesOf(shard, nowMs)));
             var waits = WaitViews.CaptureAsync(router);
-            var outages = OutageView.ReadAsync(modules, router);
+            var outages = OutageViews.ReadAsync(modules, router);
             await Task.WhenAll(phases, running, waits, outages).WaitAsync(limit).ConfigureAwait(false);
             var counts = await running.ConfigureAwait(false);
             var view = new LoopView(

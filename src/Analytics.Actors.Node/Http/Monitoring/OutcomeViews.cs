@@ -1,10 +1,10 @@
-using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Views;
 using Analytics.Actors.Node.Hosting;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Http.Peers;
 using Analytics.Actors.Node.Http.Stations;
 using Microsoft.AspNetCore.Http;
@@ -17,32 +17,20 @@ namespace Analytics.Actors.Node.Http.Monitoring;
 /// </summary>
 internal static class OutcomeViews
 {
-    public const int MaxLimit = 500;
-
     private static readonly string[] Orders = ["newest", "slowest", "failed"];
 
-    public static void Map(ClusterRoutes cluster, IShardAccess node) => cluster.Get("/api/v1/answers", async request =>
+    public static void Map(ClusterRoutes cluster, IShardAccess node) => cluster.Get(ApiRoutes.Modules.Answers, async request =>
     {
         var module = request.Query["module"].ToString() is { Length: > 0 } name ? NodeApi.ModuleOf(node, name).Name : null;
         var order = OrderOf(request);
-        var limit = JsonResponses.Limit(request, 50, MaxLimit);
+        var limit = JsonResponses.Limit(request);
         var found = await NodeApi.AskShardsAsync(node, shard => Capture(node.Pipeline, shard, module, order, limit));
-        return new JsonArray([.. found.Select(one => (JsonNode)new JsonObject
-        {
-            ["station"] = one.Recent.Station,
-            ["module"] = one.Recent.Module,
-            ["time"] = one.Recent.AtMs,
-            ["outcome"] = one.Recent.Outcome.ToString().ToLowerInvariant(),
-            ["reason"] = one.Recent.Reason,
-            ["attempt"] = one.Recent.Attempt,
-            ["took_ms"] = one.Recent.Call?.TookMs,
-            ["took_us"] = one.Recent.Call?.TookUs,
-            ["result"] = one.Window is { } window ? StationViews.Fields(window) : one.Json.IsEmpty ? null : StationViews.Parse(one.Json),
-        })]);
-    }, (responses, request) => ClusterMerge.First(
-        new JsonArray(
-            [.. Sort(responses.Received.SelectMany(ClusterMerge.Take), OrderOf(request), line => ClusterMerge.Number(line["time"]),
-            TookUs)]), JsonResponses.Limit(request, 50, MaxLimit)));
+        return found.Select(one => new LastAnswerView(
+            one.Recent.Station, one.Recent.Module, node.Options.NodeId, one.Recent.AtMs, one.Recent.Outcome.ToString().ToLowerInvariant(),
+            one.Recent.Reason, one.Recent.Attempt, one.Recent.Call?.TookMs, one.Recent.Call?.TookUs,
+            one.Window is { } window ? StationViews.Fields(window) : one.Json.IsEmpty ? null : StationViews.Parse(one.Json)?.AsObject())).ToList();
+    }, (responses, request) =>
+        Sort(responses.Items(), OrderOf(request), line => line.Time, line => line.TookUs ?? 0).Take(JsonResponses.Limit(request)).ToList());
 
     private static List<(RecentOutcome Recent, InputFragment? Window, ReadOnlyMemory<byte> Json)> Capture(
         PipelineConfiguration pipeline, ReadOnlyShard shard, string? module, string order, int limit) =>
@@ -59,9 +47,7 @@ internal static class OutcomeViews
         }),
     ];
 
-    private static decimal TookUs(JsonObject line) => ClusterMerge.Number(line["took_us"]);
-
-    private static IEnumerable<T> Sort<T>(IEnumerable<T> outcomes, string order, Func<T, decimal> time, Func<T, decimal> took) =>
+    private static IEnumerable<T> Sort<T>(IEnumerable<T> outcomes, string order, Func<T, long> time, Func<T, long> took) =>
         order == "slowest" ? outcomes.OrderByDescending(took).ThenByDescending(time) : outcomes.OrderByDescending(time);
 
     private static string OrderOf(HttpRequest request) => request.Query["order"].ToString() switch

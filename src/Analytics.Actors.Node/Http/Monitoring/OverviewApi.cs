@@ -1,13 +1,11 @@
 using System.Globalization;
-using System.Text.Json.Nodes;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Cluster;
-using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting;
-using Analytics.Actors.Node.Http.Access;
+using Analytics.Actors.Node.Hosting.Diagnostics;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Http.Peers;
 using Analytics.Actors.Node.Membership;
-using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Logging;
@@ -20,25 +18,25 @@ internal static class OverviewApi
     public static void MapCluster(IEndpointRouteBuilder routes, IClusterAccess node)
     {
         // The store holds all nodes and all events, so these routes need not query the other nodes.
-        routes.MapGet("/api/v1/nodes", async () => JsonResponses.Json(Nodes(await WithOwnedShardsAsync(Registrar(node)), node.Members))).Needs(Right.Read);
-        routes.MapGet("/api/v1/events", async (HttpRequest request) => JsonResponses.Json(await EventsAsync(Registrar(node).Store, request))).Needs(Right.Read);
+        routes.Serve(ApiRoutes.Cluster.Nodes, async _ => Nodes(await WithOwnedShardsAsync(Registrar(node)), node.Members));
+        routes.Serve(ApiRoutes.Cluster.Events, request => EventsAsync(Registrar(node).Store, request));
     }
 
     public static void MapNode(ClusterRoutes cluster, INodeStatus node, IShardAccess shards, IClusterAccess access, NodeHealth health)
     {
-        cluster.Get("/api/v1/status", async _ => await StatusAsync(shards, await health.DescribeAsync()), (responses, _) => ClusterMerge.Order(
-            responses.Received.SelectMany(ClusterMerge.Take).Concat(responses.Silent.Select(row => Unreachable(row, responses.ErrorOf(row)))), "node"));
-        cluster.Get("/api/v1/history", _ => Task.FromResult<JsonNode>(Activity(node)), (responses, _) => ActivityAsync(access, responses));
-        cluster.Get("/api/v1/log", request => Task.FromResult<JsonNode>(Log(node, request)), (responses, request) =>
-            ClusterMerge.Last(ClusterMerge.List(responses, "number", "node"), JsonResponses.Limit(request, 200)));
+        cluster.Get(ApiRoutes.Cluster.Status, async _ => [await StatusAsync(shards, await health.DescribeAsync())], (responses, _) =>
+            responses.Items().Concat(responses.Silent.Select(row => Unreachable(row, responses.ErrorOf(row))))
+                .OrderBy(status => status.Node, StringComparer.Ordinal).ToList());
+        cluster.Get(ApiRoutes.Cluster.Activity, _ => Task.FromResult(Activity(node)), (responses, _) => ActivityAsync(access, responses));
+        cluster.Get(ApiRoutes.Cluster.Log, request => Task.FromResult(Log(node, request)), (responses, request) =>
+            responses.Items().OrderBy(line => line.Number).ThenBy(line => line.Node, StringComparer.Ordinal).TakeLast(JsonResponses.Limit(request)).ToList());
     }
 
-    private static JsonObject Unreachable(NodeRow row, string? error)
-    {
-        var status = new JsonObject { ["status"] = "unreachable", ["version"] = row.Entry.Version };
-        if (error is not null) status["problems"] = new JsonArray(error);
-        return ClusterMerge.Stale(status, row.Entry.Node, row.AgeMs / 1000.0);
-    }
+    private static NodeStatusView Unreachable(NodeRow row, string? error) =>
+        new(row.Entry.Node, "unreachable", row.Entry.Version, Started: null, WaitsFor: null, SourceLag: null, ShardLag: null, Owed: null)
+        {
+            Problems = error is null ? null : [error], Stale = true, AgeSeconds = row.AgeMs / 1000.0,
+        };
 
     private static ClusterRegistrar Registrar(IClusterAccess node) =>
         node.Cluster ?? throw RequestRefusedException.NodeIsStarting();
@@ -57,136 +55,96 @@ internal static class OverviewApi
         }
     }
 
-    /// <summary>Returns the status of this node as an array with one element.</summary>
-    public static async Task<JsonArray> StatusAsync(IShardAccess node, JsonObject health)
+    /// <summary>Returns the status of this node.</summary>
+    public static async Task<NodeStatusView> StatusAsync(IShardAccess node, HealthView health)
     {
         long? sources = null, shards = null;
-        JsonObject? pending = null;
-        if (node.Shards is not null && health["main_loop"]!.GetValue<string>() == "running")
+        PendingCallsView? pending = null;
+        if (node.Shards is not null && health.MainLoop == "running")
         {
             var positions = await NodeApi.QueryAsync(node, node.Progress.SourcesAsync);
             sources = positions.Sum(position => Math.Max(0, (position.End ?? position.Next) - position.Next));
             shards = (await NodeApi.QueryAsync(node, node.Progress.LagsAsync)).Values.DefaultIfEmpty().Max();
             var calls = await NodeApi.QueryAsync(node, node.PendingCallsAsync);
-            pending = new JsonObject
-            {
-                ["calls"] = calls.Count,
-                ["oldest_seconds"] = Rounded(calls.OldestSeconds),
-                ["done_in_seconds"] = Rounded(calls.DoneInSeconds),
-            };
+            pending = new PendingCallsView(calls.Count, Rounded(calls.OldestSeconds), Rounded(calls.DoneInSeconds));
         }
 
-        static JsonNode? Rounded(double? seconds) => seconds is { } known ? Math.Round(known, 1) : null;
-
-        return new JsonArray(new JsonObject
+        return new NodeStatusView(health.Node, health.Status, health.Version, health.Started, health.WaitsFor, sources, shards, pending)
         {
-            ["node"] = node.Options.NodeId,
-            ["status"] = health["status"]!.DeepClone(),
-            ["version"] = NodeApi.Version,
-            ["started"] = health["started"]?.DeepClone(),
-            ["main_loop"] = health["main_loop"]!.DeepClone(),
-            ["consumer"] = health["consumer"]!.DeepClone(),
-            ["producer"] = health["producer"]!.DeepClone(),
-            ["store"] = health["store"]!.DeepClone(),
-            ["waits_for"] = health["waits_for"]?.DeepClone(),
-            ["shard_count"] = node.Options.Shards,
-            ["shards"] = new JsonArray(
-                [.. health["nodes"]![0]!["shards"]!.AsArray().Where(shard => (string?)shard!["phase"] == "running")
-                    .Select(shard => shard!["shard"]!.DeepClone())]),
-            ["executors"] = new JsonArray([.. node.Observer.Metrics.Executors.Loads().Select(load =>
-                (JsonNode)new JsonObject { ["shards"] = load.Shards, ["busy_seconds"] = Math.Round(load.Busy.TotalSeconds, 3) })]),
-            ["stations"] = health["station_count"]!.DeepClone(),
-            ["source_lag"] = sources,
-            ["shard_lag"] = shards,
-            ["owed"] = pending,
-            ["stuck_calls"] = health["stuck_calls"]!.DeepClone(),
-            ["problems"] = health["problems"]!.DeepClone(),
-            ["notes"] = health["notes"]!.DeepClone(),
-            [OutageView.Field] = health[OutageView.Field]?.DeepClone() ?? new JsonArray(),
-            ["module_versions"] = health["module_versions"]?.DeepClone() ?? new JsonObject(),
-        });
+            MainLoop = health.MainLoop,
+            Consumer = health.Consumer,
+            Producer = health.Producer,
+            Store = health.Store,
+            ShardCount = node.Options.Shards,
+            Shards = [.. health.Nodes[0].Shards.Where(shard => shard.Phase == "running").Select(shard => shard.Shard)],
+            Executors = [.. node.Observer.Metrics.Executors.Loads().Select(load => new ExecutorView(load.Shards, Math.Round(load.Busy.TotalSeconds, 3)))],
+            Stations = health.StationCount,
+            StuckCalls = health.StuckCalls,
+            Problems = health.Problems,
+            Notes = health.Notes,
+            Outages = health.Outages ?? [],
+            ModuleVersions = health.ModuleVersions ?? new Dictionary<string, string>(),
+        };
+
+        static double? Rounded(double? seconds) => seconds is { } known ? Math.Round(known, 1) : null;
     }
 
     /// <summary>Returns all nodes, sorted by id. An expected node whose heartbeats have stopped has the state <c>vanished</c>.</summary>
     /// <param name="members">The cluster members as the queried node sees them.</param>
-    public static JsonArray Nodes(IReadOnlyList<NodeRow> rows, IReadOnlyList<MemberView> members) =>
-        new([.. rows.OrderBy(row => row.Entry.Node, StringComparer.Ordinal)
+    public static List<NodeView> Nodes(IReadOnlyList<NodeRow> rows, IReadOnlyList<MemberView> members) =>
+        [.. rows.OrderBy(row => row.Entry.Node, StringComparer.Ordinal)
             .Select(row => row.IsGone ? row with { Entry = row.Entry with { Load = default } } : row)
-            .Select(row => Node(row, members.FirstOrDefault(member => member.Address == row.Entry.Member.Address)))]);
+            .Select(row => Node(row, members.FirstOrDefault(member => member.Address == row.Entry.Member.Address)))];
 
     public static string State(NodeRow row) => row.IsVanished ? "vanished" : row.Entry.State.ToString().ToLowerInvariant();
 
-    private static JsonObject Node(NodeRow row, MemberView? member) => new()
+    private static NodeView Node(NodeRow row, MemberView? member)
     {
-        ["node"] = row.Entry.Node,
-        ["address"] = row.Entry.Address.Length == 0 ? null : row.Entry.Address,
-        ["version"] = row.Entry.Version,
-        ["roles"] = new JsonArray([.. row.Entry.Roles.Select(role => (JsonNode)role)]),
-        ["state"] = State(row),
-        ["shards"] = row.Entry.Shards,
-        ["records_per_second"] = Math.Round(row.Entry.Load.RecordsPerSecond, 1),
-        ["calls_running"] = row.Entry.Load.CallsRunning,
-        ["cpu"] = Math.Round(row.Entry.Load.CpuShare, 3),
-        ["memory_bytes"] = row.Entry.Load.MemoryBytes,
-        ["configuration_version"] = row.Entry.ConfigurationVersion,
-        ["started"] = row.Entry.StartedMs,
-        ["age_seconds"] = Math.Round(row.AgeMs / 1000.0, 1),
-        ["member_address"] = row.Entry.Member.Address.Length == 0 ? null : row.Entry.Member.Address,
-        ["member"] = member?.Status,
-        ["reachable"] = member?.IsReachable,
-        ["leader"] = member?.IsLeader,
-        ["oldest"] = member?.IsOldest,
-        ["problem"] = row.IsGone || row.Entry.Report.Problem.Length == 0 ? null : row.Entry.Report.Problem,
-    };
+        var (entry, load) = (row.Entry, row.Entry.Load);
+        return new NodeView(
+            entry.Node, NullIfEmpty(entry.Address), entry.Version, entry.Roles, State(row), entry.Shards, Math.Round(load.RecordsPerSecond, 1),
+            load.CallsRunning, Math.Round(load.CpuShare, 3), load.MemoryBytes, entry.ConfigurationVersion, entry.StartedMs, Math.Round(row.AgeMs / 1000.0, 1),
+            NullIfEmpty(entry.Member.Address), member?.Status, Reachable: member?.IsReachable, Leader: member?.IsLeader, Oldest: member?.IsOldest,
+            Problem: row.IsGone ? null : NullIfEmpty(entry.Report.Problem));
+    }
+
+    private static string? NullIfEmpty(string text) => text.Length == 0 ? null : text;
 
     /// <summary>Returns the events after the requested number, or else the newest events, sorted by number.</summary>
-    public static async Task<JsonArray> EventsAsync(IClusterStore store, HttpRequest request)
+    public static async Task<List<EventView>> EventsAsync(IClusterStore store, HttpRequest request)
     {
-        var events = await store.ReadEventsAsync(After(request), JsonResponses.Limit(request, 100), request.HttpContext.RequestAborted);
-        return new JsonArray([.. events.Select(stored => (JsonNode)new JsonObject
-        {
-            ["number"] = stored.Number,
-            ["time"] = stored.AtMs,
-            ["kind"] = stored.Event.Kind,
-            ["node"] = stored.Event.Node,
-            ["shard"] = stored.Event.Shard?.Value,
-            ["duration_ms"] = stored.Event.DurationMs,
-            ["by"] = stored.Event.By.Length == 0 ? null : stored.Event.By,
-            ["detail"] = stored.Event.Detail,
-        })]);
+        var events = await store.ReadEventsAsync(After(request), JsonResponses.Limit(request), request.HttpContext.RequestAborted);
+        return [.. events.Select(stored => new EventView(
+            stored.Number, stored.AtMs, stored.Event.Kind, stored.Event.Node, stored.Event.Shard?.Value, stored.Event.DurationMs,
+            NullIfEmpty(stored.Event.By), stored.Event.Detail))];
     }
 
     /// <summary>Returns the time steps of the last hour that had activity, oldest first.</summary>
-    public static JsonArray Activity(INodeInfo node) =>
-        new([.. node.Observer.LastHour.Take(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()).Select(step => step.ToJson())]);
+    public static List<StepView> Activity(INodeInfo node) =>
+        [.. node.Observer.LastHour.Take(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()).Select(step => ViewOf(step, node.Options.NodeId))];
+
+    private static StepView ViewOf(ActivityBucket step, string? node) =>
+        new(step.StartMs, step.Records, step.Outcomes, step.Results, step.Errors, step.DeadLetters, step.WaitedMs, step.LongestMs, step.Uploads, node);
 
     // The store has the steps of the processes that have ended or do not respond.
-    private static async Task<JsonNode> ActivityAsync(IClusterAccess node, ClusterResponses responses)
+    private static async Task<List<StepView>> ActivityAsync(IClusterAccess node, ClusterResponses<List<StepView>> responses)
     {
         var responding = node.Cluster?.Rows.Where(row => responses.Received.Skip(1).Any(response => response.Node == row.Entry.Node));
         var stored = node.Activity is { } archive ? await archive.ReadAsync(responding!.Select(row => row.Entry.Session)) : [];
-        return ClusterMerge.Activity(responses.Received.SelectMany(ClusterMerge.Take).Concat(stored));
+        return ClusterMerge.Activity(responses.Items().Concat(stored.Select(step => ViewOf(step, null))));
     }
 
     /// <summary>Returns the log entries of this node, oldest first.</summary>
-    public static JsonArray Log(INodeStatus node, HttpRequest request)
+    public static List<LogLineView> Log(INodeStatus node, HttpRequest request)
     {
         var lowest = request.Query["level"].ToString() is { Length: > 0 } text ? Level(text) : LogLevel.Trace;
         var station = request.Query["station"].ToString() is { Length: > 0 } id ? id : null;
         // If the request names another node, this node's entries must not displace the requested entries.
         if (request.Query["node"].ToString() is { Length: > 0 } only && only != node.Options.NodeId) return [];
-        var lines = node.Log.Take(After(request), JsonResponses.Limit(request, 200), lowest, station);
-        return new JsonArray([.. lines.Select(line => (JsonNode)new JsonObject
-        {
-            ["number"] = line.Number,
-            ["time"] = line.Time.ToUnixTimeMilliseconds(),
-            ["node"] = node.Options.NodeId,
-            ["level"] = line.Level,
-            ["name"] = line.Name,
-            ["event"] = line.Event.Length == 0 ? null : line.Event,
-            ["station"] = line.Station.Length == 0 ? null : line.Station,
-            ["message"] = line.Message,
-        })]);
+        var lines = node.Log.Take(After(request), JsonResponses.Limit(request), lowest, station);
+        return [.. lines.Select(line => new LogLineView(
+            line.Number, line.Time.ToUnixTimeMilliseconds(), node.Options.NodeId, line.Level, line.Name, NullIfEmpty(line.Event),
+            NullIfEmpty(line.Station), line.Message))];
     }
 
     private static LogLevel Level(string text) => text.ToLowerInvariant() switch

@@ -1,9 +1,10 @@
-using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Engine.Progress;
 using Analytics.Actors.Engine.Views;
+using Analytics.Actors.Node.Http.Contract;
+using Analytics.Actors.Node.Http.Peers;
 
 namespace Analytics.Actors.Node.Http.Monitoring;
 
@@ -50,11 +51,12 @@ internal sealed record TopicWait(
         foreach (var wait in waits ?? [])
         {
             if (!Enum.TryParse<WaitReason>(wait.Reason, ignoreCase: true, out var reason)) continue;
-            yield return new(wait.Topics ?? [], wait.Shards ?? [], reason, wait.Since, wait.Clock, wait.Awaited ?? [], wait.Stalled ?? [], wait.Module);
+            yield return new(wait.Topics, wait.Shards, reason, wait.Since, wait.Clock, wait.Awaited, wait.Stalled, wait.Module);
         }
     }
 
-    public static JsonArray ToJson(IEnumerable<TopicWait> waits) => ApiJson.ToArray(waits.Select(wait => wait.ToView()));
+    /// <summary>Returns null if there are no waits.</summary>
+    public static List<WaitView>? ToViews(IEnumerable<TopicWait> waits) => waits.Select(wait => wait.ToView()).NullIfEmpty();
 
     public WaitView ToView() => new(Topics, Shards, Reason.ToString().ToLowerInvariant(), SinceMs, ClockMs, Awaited, Stalled, Module);
 

@@ -1,8 +1,8 @@
-using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Engine.Fetching.Merging;
 using Analytics.Actors.Engine.Progress;
 using Analytics.Actors.Node.Hosting.Loop;
+using Analytics.Actors.Node.Http.Contract;
 
 namespace Analytics.Actors.Node.Http.Monitoring;
 
@@ -19,18 +19,14 @@ internal static class WaitViews
     ];
 
     /// <summary>Sets "waits" in the first line of each waiting topic. A copy in every line would grow with the square of the partition count.</summary>
-    public static JsonArray AddTo(JsonArray sources, IEnumerable<TopicWait> waits)
+    public static List<SourceView> AddTo(IEnumerable<SourceView> sources, IEnumerable<TopicWait> waits)
     {
         var combined = TopicWait.Combine(waits);
         var seen = new HashSet<string>(StringComparer.Ordinal);
-        foreach (var line in sources.OfType<JsonObject>())
+        return [.. sources.Select(source => source with
         {
-            var topic = (string)line["topic"]!;
-            if (seen.Add(topic) && combined.FindAll(wait => wait.Topics.Contains(topic)) is { Count: > 0 } own) line["waits"] = TopicWait.ToJson(own);
-            else line.Remove("waits");
-        }
-
-        return sources;
+            Waits = seen.Add(source.Topic) ? TopicWait.ToViews(combined.Where(wait => wait.Topics.Contains(source.Topic))) : null,
+        })];
     }
 
     public static string Cause(TopicWait wait)

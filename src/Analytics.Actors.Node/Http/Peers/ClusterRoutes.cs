@@ -1,9 +1,7 @@
-using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting;
-using Analytics.Actors.Node.Http.Access;
-using Microsoft.AspNetCore.Builder;
+using Analytics.Actors.Node.Http.Contract;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 
@@ -22,60 +20,55 @@ internal sealed class ClusterRoutes(IEndpointRouteBuilder routes, IShardAccess n
 
     /// <summary>Maps a cluster-wide GET route.</summary>
     /// <param name="own">Builds this node's response.</param>
-    /// <param name="merge">Merges the responses into one. It owns the responses and may modify them.</param>
-    public void Get(string path, Func<HttpRequest, Task<JsonNode>> own, Func<ClusterResponses, HttpRequest, Task<JsonNode>> merge) =>
-        routes.MapGet(path, async (HttpContext context) =>
+    /// <param name="merge">Merges the responses into one.</param>
+    public void Get<T>(GetRoute<T> route, Func<HttpRequest, Task<T>> own, Func<ClusterResponses<T>, HttpRequest, Task<T>> merge)
+        where T : class => routes.Serve(route, async request =>
         {
-            var response = await own(context.Request).ConfigureAwait(false);
-            if (IsForNode(context.Request)) return JsonResponses.Json(ClusterMerge.TagWithNode(node.Options.NodeId, response));
-            return JsonResponses.Json(await merge(await GatherAsync(context, response).ConfigureAwait(false), context.Request).ConfigureAwait(false));
-        }).Needs(Right.Read);
+            var response = await own(request).ConfigureAwait(false);
+            return IsForNode(request) ? response : await merge(await GatherAsync(request, response).ConfigureAwait(false), request).ConfigureAwait(false);
+        });
 
     /// <summary>Maps a cluster-wide GET route with a synchronous merge function.</summary>
-    public void Get(string path, Func<HttpRequest, Task<JsonNode>> own, Func<ClusterResponses, HttpRequest, JsonNode> merge) =>
-        Get(path, own, (responses, request) => Task.FromResult(merge(responses, request)));
+    public void Get<T>(GetRoute<T> route, Func<HttpRequest, Task<T>> own, Func<ClusterResponses<T>, HttpRequest, T> merge)
+        where T : class => Get(route, own, (responses, request) => Task.FromResult(merge(responses, request)));
 
     /// <summary>Sends the same request to the other nodes, and lists those that did not respond in the response header.</summary>
-    public async Task<ClusterResponses> GatherAsync(HttpContext context, JsonNode own)
+    public async Task<ClusterResponses<T>> GatherAsync<T>(HttpRequest request, T own)
+        where T : class
     {
-        var (responses, silent) = await peers.AskAllAsync(
-            PathOf(context.Request), response => response.Status == StatusCodes.Status200OK, context.RequestAborted)
-            .ConfigureAwait(false);
-        SetUnreachable(context, silent.Select(row => row.Entry.Node));
-        return new ClusterResponses([new NodeResponse(node.Options.NodeId, StatusCodes.Status200OK, own), .. responses], silent) { Errors = peers.Errors };
+        var query = QueryString.Create(request.Query.Where(parameter => parameter.Key != ApiParameters.Scope.Name));
+        var same = new GetRoute<T>(request.Path.ToUriComponent() + query.ToUriComponent(), Right.Read, "");
+        var others = await peers.AskAllAsync(same, request.HttpContext.RequestAborted).ConfigureAwait(false);
+        SetUnreachable(request.HttpContext, others.Silent.Select(row => row.Entry.Node));
+        return others with { Received = [(node.Options.NodeId, own), .. others.Received] };
     }
 
-    /// <summary>Sends a further request to the other nodes that have responded, and returns the bodies of the successful responses.</summary>
-    public async Task<IEnumerable<JsonNode>> FollowUpAsync(ClusterResponses responses, string path, CancellationToken cancellation)
+    /// <summary>Sends a further request to other nodes, and returns the bodies of the successful responses.</summary>
+    public async Task<IEnumerable<T>> FollowUpAsync<T>(IEnumerable<string> others, GetRoute<T> route, CancellationToken cancellation)
+        where T : class
     {
-        var requests = responses.Received.Skip(1).Select(peer => peers.SendAsync(peer.Node, HttpMethod.Get, path, null, peers.Limit, cancellation));
-        return (await Task.WhenAll(requests).ConfigureAwait(false)).OfType<NodeResponse>()
-            .Where(response => response.Status == StatusCodes.Status200OK).Select(response => response.Body);
+        var responses = await Task.WhenAll(others.Select(peer => peers.GetAsync(peer, route, peers.Limit, cancellation))).ConfigureAwait(false);
+        return responses.Select(response => response?.Body).OfType<T>();
     }
 
-    /// <summary>
-    /// Executes a shard command on the node that runs the shard. A forwarded command includes the caller's name. The route must require write access,
-    /// because only then can the request body be read twice.
-    /// </summary>
-    public async Task<IResult> AtOwnerAsync(HttpRequest request, ShardId shard, Func<Task<IResult>> own)
+    /// <summary>Executes a shard command on the node that runs the shard.</summary>
+    /// <param name="command">The command, which already includes the caller's name.</param>
+    public async Task<T> AtOwnerAsync<TBody, T>(HttpRequest request, ShardId shard, PostRoute<TBody, T> route, TBody command, Func<Task<T>> own)
+        where TBody : ApiRequest
+        where T : class
     {
         if (IsForNode(request) || await NodeApi.RunsAsync(node, shard).ConfigureAwait(false))
             return await own().ConfigureAwait(false);
         var owner = (await NodeApi.QueryAsync(node, () => node.Stored.OwnerAsync(shard)).ConfigureAwait(false)).Name;
         if (owner == node.Options.NodeId || owner.Length == 0) return await own().ConfigureAwait(false);
-        request.Body.Position = 0;
-        var body = await JsonNode.ParseAsync(request.Body).ConfigureAwait(false);
-        if (body is JsonObject command) command["by"] = Caller.Of(request.HttpContext).Sign(command["by"]?.ToString() ?? "");
+
         // A started command runs to completion, even if the client no longer waits for the response.
-        if (await peers.SendAsync(owner, HttpMethod.Post, PathOf(request), body, CommandTimeout, CancellationToken.None).ConfigureAwait(false) is { } response)
-            return JsonResponses.Json(response.Body, response.Status);
+        if (await peers.PostAsync(owner, route, command, CommandTimeout, CancellationToken.None).ConfigureAwait(false) is { } response)
+            return response.Require();
         SetUnreachable(request.HttpContext, [owner]);
-        return JsonResponses.Error(StatusCodes.Status503ServiceUnavailable,
+        throw new RequestRefusedException(StatusCodes.Status503ServiceUnavailable,
             $"Shard {shard} is owned by {owner}, which is not responding. Check whether the command took effect, and repeat it after failover.");
     }
-
-    private static string PathOf(HttpRequest request) =>
-        request.Path.ToUriComponent() + QueryString.Create(request.Query.Where(parameter => parameter.Key != "scope")).ToUriComponent();
 
     public static void SetUnreachable(HttpContext context, IEnumerable<string> nodes)
     {

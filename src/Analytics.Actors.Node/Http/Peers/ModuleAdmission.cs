@@ -1,8 +1,7 @@
-using System.Text.Json.Nodes;
 using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Node.Hosting;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Http.Monitoring;
-using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 
 namespace Analytics.Actors.Node.Http.Peers;
@@ -36,10 +35,9 @@ internal sealed class ModuleAdmission(NodeFacade node, ILogger logger)
         using var peers = new NodePeers(node.Options.NodeId, node.Options.Access, () => registrar.Rows, logger);
         foreach (var other in others)
         {
-            var response = await peers.SendAsync(other.Node, HttpMethod.Get, "/api/v1/modules", null, node.QueryTimeout(peers.Limit), cancellation)
+            var response = await peers.GetAsync(other.Node, ApiRoutes.Modules.List, node.QueryTimeout(peers.Limit), cancellation)
                 .ConfigureAwait(false);
-            var failingThere = other.State == NodeState.Running && response is { Status: StatusCodes.Status200OK, Body: JsonArray modules }
-                ? FailingIn(modules) : null;
+            var failingThere = other.State == NodeState.Running && response?.Body is { } modules ? FailingIn(modules) : null;
             // Two starting nodes that lack different modules must not wait for each other.
             if (other.Shards == 0 && failingThere is not []) continue;
             // For a while, a node with shards that does not respond is taken to have the declared code.
@@ -55,14 +53,9 @@ internal sealed class ModuleAdmission(NodeFacade node, ILogger logger)
         return null;
     }
 
-    private List<string> FailingIn(JsonArray modules)
-    {
-        var shown = modules.ToDictionary(module => $"{module!["module"]}");
-        return
-        [
-            .. shown.Where(module => module.Value!["problem"] is not null).Select(module => module.Key),
-            .. node.Pipeline.Handlers.Where(handler => shown.GetValueOrDefault(handler.HandlerOf!)?["handler"]?["problems"] is JsonObject { Count: > 0 })
-                .Select(handler => handler.Name),
-        ];
-    }
+    private static List<string> FailingIn(IReadOnlyList<ModuleView> modules) =>
+    [
+        .. modules.Where(module => module.Problem is not null).Select(module => module.Module),
+        .. modules.Where(module => module.Handler?.Problems.Count > 0).Select(module => $"{module.Module}.handler"),
+    ];
 }

@@ -4,24 +4,29 @@ using System.Net.Http.Headers;
 using System.Net.Mime;
 using System.Text;
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Http.Access;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.LogEvents;
 using Analytics.Actors.Node.Membership.Peers;
 using Microsoft.Extensions.Logging;
 
 namespace Analytics.Actors.Node.Http.Peers;
 
-/// <summary>The response of one node.</summary>
-internal sealed record NodeResponse(string Node, int Status, JsonNode Body);
+/// <summary>The response of one node. It has either a body or an error.</summary>
+internal sealed record NodeResponse<T>(string Node, int Status, T? Body, string? Error)
+    where T : class
+{
+    /// <summary>Returns the body, or passes the error on to the client.</summary>
+    public T Require() => Body ?? throw new RequestRefusedException(Status, Error!);
+}
 
 /// <summary>The responses of all nodes to one request.</summary>
-/// <param name="Received">The responses with status 200. The local node's response is first.</param>
+/// <param name="Received">The responses without an error. If the local node is included, it is first.</param>
 /// <param name="Silent">The nodes that should have responded but did not.</param>
-internal sealed record ClusterResponses(IReadOnlyList<NodeResponse> Received, IReadOnlyList<NodeRow> Silent)
+internal sealed record ClusterResponses<T>(IReadOnlyList<(string Node, T Body)> Received, IReadOnlyList<NodeRow> Silent)
 {
     /// <summary>
     /// The longest time in seconds since the last heartbeat of an unresponsive node, or null if all nodes responded. Data from the store may be this old.
@@ -97,60 +102,72 @@ internal sealed class NodePeers : IDisposable
     public IEnumerable<NodeEntry> Running => Rows.Select(row => row.Entry).Where(entry => entry.Node != own && entry.State is NodeState.Running);
 
     /// <summary>Queries all other nodes that are expected to respond, concurrently.</summary>
-    /// <param name="path">The path and query string, without the scope parameter.</param>
-    /// <param name="isValid">Decides whether a response is valid.</param>
-    public async Task<(IReadOnlyList<NodeResponse> Responses, IReadOnlyList<NodeRow> Silent)> AskAllAsync(
-        string path, Func<NodeResponse, bool> isValid, CancellationToken cancellation)
+    public async Task<ClusterResponses<T>> AskAllAsync<T>(GetRoute<T> route, CancellationToken cancellation)
+        where T : class
     {
         // A node without an API address, such as one that has just begun to start, is not expected to respond.
         var others = Rows.Where(row => row.Entry.Node != own && row.Entry.Address.Length > 0
             && row.Entry.State is NodeState.Starting or NodeState.Running or NodeState.Leaving).ToList();
         var responses = await Task.WhenAll(
             others.Select(row => row.SilentMs > MaxSilenceMs
-                ? Task.FromResult<NodeResponse?>(null)
-                : SendAsync(row, HttpMethod.Get, path, null, Limit, cancellation))).ConfigureAwait(false);
-        return (responses.OfType<NodeResponse>().Where(isValid).ToList(),
-            others.Where((row, index) => !(responses[index] is { } response && isValid(response)) && row.Entry.State != NodeState.Starting).ToList());
+                ? Task.FromResult<NodeResponse<T>?>(null)
+                : SendAsync(row, route, null, Limit, cancellation))).ConfigureAwait(false);
+        var received = responses.Where(response => response?.Body is not null).Select(response => (response!.Node, response.Body!));
+        var silent = others.Where((row, index) => responses[index]?.Body is null && row.Entry.State != NodeState.Starting);
+        return new ClusterResponses<T>([.. received], [.. silent]) { Errors = Errors };
     }
 
-    /// <summary>Sends a query or command to one node. Returns null if the node is unknown or does not respond in time.</summary>
-    public async Task<NodeResponse?> SendAsync(string node, HttpMethod method, string path, JsonNode? body, TimeSpan limit, CancellationToken cancellation) =>
-        Rows.FirstOrDefault(row => row.Entry.Node == node && row.Entry.Address.Length > 0) is { } row && node != own
-            ? await SendAsync(row, method, path, body, limit, cancellation).ConfigureAwait(false)
-            : null;
+    /// <summary>Sends a query to one node. Returns null if the node is unknown or does not respond in time.</summary>
+    public Task<NodeResponse<T>?> GetAsync<T>(string node, GetRoute<T> route, TimeSpan limit, CancellationToken cancellation)
+        where T : class => SendAsync(Find(node), route, null, limit, cancellation);
+
+    /// <summary>Sends a command to one node. Returns null if the node is unknown or does not respond in time.</summary>
+    public Task<NodeResponse<T>?> PostAsync<TBody, T>(string node, PostRoute<TBody, T> route, TBody body, TimeSpan limit, CancellationToken cancellation)
+        where TBody : ApiRequest
+        where T : class => SendAsync(Find(node), route, body, limit, cancellation);
 
     public void Dispose() => http.Dispose();
 
-    private async Task<NodeResponse?> SendAsync(NodeRow row, HttpMethod method, string path, JsonNode? body, TimeSpan limit, CancellationToken cancellation)
+    private NodeRow? Find(string node) => Rows.FirstOrDefault(row => row.Entry.Node == node && row.Entry.Address.Length > 0 && node != own);
+
+    private async Task<NodeResponse<T>?> SendAsync<T>(NodeRow? row, ApiRoute<T> route, ApiRequest? body, TimeSpan limit, CancellationToken cancellation)
+        where T : class
     {
+        if (row is null) return null;
         // A newer node may have taken over the address of a crashed one. Its response must not count for both nodes.
         var sharing = Rows.Where(other => other.Entry.Address == row.Entry.Address && other.Entry.Node != row.Entry.Node && other.IsExpected);
         if (sharing.FirstOrDefault(other => other.Entry.Node == own || other.AgeMs < row.AgeMs) is { } holder)
-            return Fail(row.Entry, $"{holder.Entry.Node} has the same address");
+            return Fail<T>(row.Entry, $"{holder.Entry.Node} has the same address");
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         timeout.CancelAfter(limit);
         try
         {
-            using var request = new HttpRequestMessage(method,
-                new Uri(new Uri(row.Entry.Address), $"{path}{(path.Contains('?', StringComparison.Ordinal) ? '&' : '?')}scope=node"));
+            using var request = new HttpRequestMessage(route.Method, new Uri(new Uri(row.Entry.Address), route.ForNode().Target));
             request.Options.Set(PeerConnector.Peer, row.Entry);
-            if (body is not null) request.Content = new StringContent(body.ToJsonString(), Encoding.UTF8, MediaTypeNames.Application.Json);
+            if (body is not null) request.Content = new StringContent(ApiJson.Write(body), Encoding.UTF8, MediaTypeNames.Application.Json);
             using var response = await http.SendAsync(request, timeout.Token).ConfigureAwait(false);
-            var json = JsonNode.Parse(await response.Content.ReadAsStringAsync(timeout.Token).ConfigureAwait(false));
+            var json = await response.Content.ReadAsStringAsync(timeout.Token).ConfigureAwait(false);
             // Log once per node, because the rejection persists until the configuration changes.
             if (response.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden && loggedRejections.TryAdd(row.Entry.Node, true))
                 logger.PeerRefused(row.Entry.Node, row.Entry.Address);
+            // The report of an unhealthy node has the status 503, but no error.
+            var error = response.IsSuccessStatusCode ? null : ApiJson.Read<ErrorView>(json).Error;
+            var isReport = response.IsSuccessStatusCode || (route.IsProbe && error is null);
+            var received = new NodeResponse<T>(
+                row.Entry.Node, (int)response.StatusCode, isReport ? ApiJson.Read<T>(json) : null, isReport ? null : error ?? json);
             errors.TryRemove(row.Entry.Node, out _);
-            return json is null ? null : new NodeResponse(row.Entry.Node, (int)response.StatusCode, json);
+            return received;
         }
         catch (Exception failure) when (failure is HttpRequestException or JsonException or UriFormatException or IOException
             || (failure is OperationCanceledException && !cancellation.IsCancellationRequested))
         {
-            return Fail(row.Entry, failure is OperationCanceledException ? $"no response within {limit.TotalSeconds:0} s" : ConnectionErrors.Describe(failure));
+            return Fail<T>(
+                row.Entry, failure is OperationCanceledException ? $"no response within {limit.TotalSeconds:0} s" : ConnectionErrors.Describe(failure));
         }
     }
 
-    private NodeResponse? Fail(NodeEntry peer, string error)
+    private NodeResponse<T>? Fail<T>(NodeEntry peer, string error)
+        where T : class
     {
         errors[peer.Node] = PeerConnector.Describe(peer, error);
         return null;

@@ -1,6 +1,6 @@
-using System.Text.Json.Nodes;
 using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Node.Hosting;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Membership;
 using Microsoft.AspNetCore.Http;
 
@@ -28,20 +28,28 @@ internal sealed class ShardNodes(string? own, List<NodeRow> others, NodePeers pe
 
     /// <summary>Returns the responses of the nodes that are still running.</summary>
     /// <param name="runHere">Handles the body for this node.</param>
-    public async Task<List<NodeResponse>> AskAsync(
-        string route, Func<string, JsonObject> bodyFor, Func<JsonObject, Task<JsonObject>> runHere, TimeSpan limit, CancellationToken cancellation) =>
-        [.. (await Task.WhenAll(Running.Select(async name => name == own ? new NodeResponse(name, StatusCodes.Status200OK, await runHere(bodyFor(name)))
-            : await AskAsync(others.First(row => row.Entry.Node == name).Entry, route, bodyFor(name), limit, cancellation)))).OfType<NodeResponse>()];
+    public async Task<List<NodeResponse<CodeReportView>>> AskAsync<TBody>(
+        PostRoute<TBody, CodeReportView> route, Func<string, TBody> bodyFor, Func<TBody, Task<CodeReportView>> runHere, TimeSpan limit,
+        CancellationToken cancellation)
+        where TBody : ApiRequest
+    {
+        var responses = await Task.WhenAll(Running.Select(async name => name == own
+            ? new NodeResponse<CodeReportView>(name, StatusCodes.Status200OK, await runHere(bodyFor(name)), null)
+            : await AskAsync(others.First(row => row.Entry.Node == name).Entry, route, bodyFor(name), limit, cancellation)));
+        return [.. responses.OfType<NodeResponse<CodeReportView>>()];
+    }
 
     private static bool IsRunning(NodeRow row) => row is { IsAlive: true, Entry.State: NodeState.Running };
 
     // Returns null if the node's process has ended or is frozen.
-    private async Task<NodeResponse?> AskAsync(NodeEntry other, string route, JsonObject body, TimeSpan limit, CancellationToken cancellation)
+    private async Task<NodeResponse<CodeReportView>?> AskAsync<TBody>(
+        NodeEntry other, PostRoute<TBody, CodeReportView> route, TBody body, TimeSpan limit, CancellationToken cancellation)
+        where TBody : ApiRequest
     {
         using var unneeded = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         try
         {
-            var request = peers.SendAsync(other.Node, HttpMethod.Post, route, body, limit, unneeded.Token);
+            var request = peers.PostAsync(other.Node, route, body, limit, unneeded.Token);
             for (var silent = TimeSpan.Zero; silent < HeartbeatLimit; silent += request.IsCompleted ? PollInterval : TimeSpan.Zero)
             {
                 var pause = Task.Delay(PollInterval, cancellation);
@@ -53,7 +61,7 @@ internal sealed class ShardNodes(string? own, List<NodeRow> others, NodePeers pe
             }
 
             const string Silent = "the node is running, but did not respond. Check that this node can reach its HTTP API, and try again";
-            return await request ?? new NodeResponse(other.Node, StatusCodes.Status504GatewayTimeout, new JsonObject { ["error"] = Silent });
+            return await request ?? new(other.Node, StatusCodes.Status504GatewayTimeout, null, Silent);
         }
         finally
         {

@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Windows;
@@ -32,9 +31,6 @@ internal static class DeviceViews
                 .Select(lookup => new DeviceEntry(lookup.Name, lookup.Entries![captured.Id], 0)))
             .DistinctBy(entry => entry.Lookup),
     ];
-
-    public static JsonArray ToJson(IEnumerable<DeviceEntry> entries) =>
-        [.. entries.Select(entry => new JsonObject { ["lookup"] = entry.Lookup, ["station"] = entry.Station, ["held_items"] = entry.HeldItems })];
 
     /// <summary>Returns a sentence that says where the items of a device go.</summary>
     public static string Describe(string id, DeviceEntry entry) => entry.Station is { } station

@@ -1,5 +1,5 @@
-using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Node.Http.Contract;
 
 namespace Analytics.Actors.Node.Http.Stations;
 
@@ -7,22 +7,15 @@ namespace Analytics.Actors.Node.Http.Stations;
 internal static class ForecastViews
 {
     /// <summary>Returns the declaration, and each period of the station's window with its start and its measured value. Filled values are null.</summary>
-    public static JsonObject Of(ForecastConfiguration forecast, CapturedStation station)
+    public static ForecastView Of(ForecastConfiguration forecast, CapturedStation station)
     {
-        JsonArray measured = [];
+        List<IReadOnlyList<double?>> measured = [];
         if (station.Windows.FirstOrDefault(window => window.Topic == forecast.Topic && window.HasInput)?.Fragment?.FindMeasured(forecast.Of) is { } series)
         {
             for (var periodMs = series.OldestMs; periodMs <= series.NewestMs; periodMs += series.PeriodMs)
-                measured.Add((JsonNode)new JsonArray(series.Axis.UtcMs(periodMs), series.At(periodMs) is var value && double.IsFinite(value) ? value : null));
+                measured.Add([series.Axis.UtcMs(periodMs), series.At(periodMs) is var value && double.IsFinite(value) ? value : null]);
         }
 
-        return new JsonObject
-        {
-            ["values"] = forecast.Values,
-            ["of"] = forecast.Of,
-            ["horizon"] = forecast.Horizon,
-            ["period_ms"] = forecast.PeriodMs,
-            ["measured"] = measured,
-        };
+        return new ForecastView(forecast.Values, forecast.Of, forecast.Horizon, forecast.PeriodMs, measured);
     }
 }

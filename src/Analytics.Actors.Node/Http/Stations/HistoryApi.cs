@@ -1,12 +1,10 @@
-using System.Buffers;
 using System.Globalization;
-using System.Text.Json;
-using Analytics.Actors.Core;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.History;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Http.Administration;
+using Analytics.Actors.Node.Http.Contract;
 using Microsoft.AspNetCore.Http;
 
 namespace Analytics.Actors.Node.Http.Stations;
@@ -21,20 +19,20 @@ internal static class HistoryApi
     public static bool IsKept(INodeInfo node) => node.Pipeline.Modules.Values.Any(module => module.HistoryMs is not null);
 
     /// <summary>Responds with the newest results that match, oldest first. <c>next</c> is the value of <c>before</c> for the page of older results.</summary>
-    public static async Task<IResult> ReadAsync(IHistoryAccess node, HttpRequest request, string station)
+    public static async Task<HistoryView> ReadAsync(IHistoryAccess node, HttpRequest request, string station)
     {
-        var query = new HistoryQuery(station, ModuleOf(node, request), Time(request, "since"), Time(request, "until"), JsonResponses.Limit(request, 1_000));
+        var query = new HistoryQuery(station, ModuleOf(node, request), Time(request, "since"), Time(request, "until"), JsonResponses.Limit(request));
         if (query.SinceMs >= query.UntilMs) throw CommandBody.Refused("since: must be earlier than until");
         var before = HistoryCursor.Parse(request.Query["before"].ToString());
         try
         {
             var (entries, next) = await UseAsync(
                 node, (history, stop) => HistoryCursor.ReadPageAsync(history, query, before, stop), request.HttpContext.RequestAborted);
-            return Results.Bytes(Write(station, node.Pipeline.TimeZone, entries, next), "application/json; charset=utf-8");
+            return new HistoryView(station, NameOf(node.Pipeline.TimeZone), [.. entries.Select(ViewOf)], next?.ToString());
         }
         catch (HistoryUnavailableException failure)
         {
-            return JsonResponses.Error(StatusCodes.Status503ServiceUnavailable,
+            throw new RequestRefusedException(StatusCodes.Status503ServiceUnavailable,
                 $"Cannot read the history of station \"{station}\": {Sentence(failure)} Check \"analytics cluster status\" and try again.");
         }
     }
@@ -97,39 +95,11 @@ internal static class HistoryApi
                 + "2025-11-04T10:00:00Z (UTC if no offset is given; write + as %2B)");
     }
 
-    // Results are copied as they were uploaded, so that their numbers keep every digit.
-    private static ReadOnlyMemory<byte> Write(string station, LocalClock zone, IReadOnlyList<HistoryEntry> entries, HistoryCursor? next)
-    {
-        var buffer = new ArrayBufferWriter<byte>();
-        using var json = new Utf8JsonWriter(buffer, ReadableJson.Writer);
-        json.WriteStartObject();
-        json.WriteString("station", station);
-        json.WriteString("time_zone", zone.IsFixed
-            ? DateTimeOffset.UnixEpoch.ToOffset(TimeSpan.FromMilliseconds(zone.BaseOffsetMs)).ToString("zzz", CultureInfo.InvariantCulture)
-            : zone.Name);
-        json.WriteStartArray("results");
-        foreach (var entry in entries) Write(entry, json);
-        json.WriteEndArray();
-        json.WriteString("next", next?.ToString());
-        json.WriteEndObject();
-        json.Flush();
-        return buffer.WrittenMemory;
-    }
+    private static string NameOf(LocalClock zone) => zone.IsFixed
+        ? DateTimeOffset.UnixEpoch.ToOffset(TimeSpan.FromMilliseconds(zone.BaseOffsetMs)).ToString("zzz", CultureInfo.InvariantCulture)
+        : zone.Name;
 
-    private static void Write(HistoryEntry entry, Utf8JsonWriter json)
-    {
-        json.WriteStartObject();
-        json.WriteString("module", entry.Module);
-        json.WriteNumber("time", entry.TimeMs);
-        json.WriteString("batch_id", entry.BatchId);
-        json.WriteNumber("revision", entry.Revision);
-        json.WriteString("version", entry.Version);
-        json.WriteBoolean("recomputed", entry.IsRecomputed);
-        json.WriteString("window_start", entry.WindowStart);
-        if (entry.ForecastStartMs is { } startMs) json.WriteNumber("forecast_start", startMs);
-        else json.WriteNull("forecast_start");
-        json.WritePropertyName("result");
-        json.WriteRawValue(entry.Result.Span, skipInputValidation: true);
-        json.WriteEndObject();
-    }
+    private static PastResultView ViewOf(HistoryEntry entry) => new(
+        entry.Module, entry.TimeMs, entry.BatchId, entry.Revision, entry.Version, entry.IsRecomputed, entry.WindowStart, entry.ForecastStartMs,
+        new RawObject(entry.Result));
 }

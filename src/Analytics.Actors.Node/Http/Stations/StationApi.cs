@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Engine.Checkpoints;
@@ -9,6 +8,7 @@ using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Http.Administration;
+using Analytics.Actors.Node.Http.Contract;
 using Microsoft.AspNetCore.Http;
 
 namespace Analytics.Actors.Node.Http.Stations;
@@ -20,14 +20,6 @@ internal static class StationApi
 
     // Allows only one large scan at a time, to limit the load on the store.
     private static readonly SemaphoreSlim ScanLock = new(1);
-
-    /// <summary>Returns the id of the station that a command targets. It rewinds the body, which <see cref="ExecuteAsync"/> reads again.</summary>
-    public static async Task<string> StationOfAsync(HttpRequest request)
-    {
-        var (id, _) = await CommandBody.ReadAsync(request, "id");
-        request.Body.Position = 0;
-        return id;
-    }
 
     /// <summary>Reads enough stations for one page from the store, for a shard whose node does not respond.</summary>
     public static async Task<IReadOnlyList<StationLine>> StoredLinesAsync(IShardAccess node, ShardId shard, HttpRequest request, int limit)
@@ -44,9 +36,9 @@ internal static class StationApi
     }
 
     /// <summary>Lists stations in ordinal order of their ids. <c>next</c> is the cursor for the following page.</summary>
-    public static async Task<JsonNode> ListAsync(IShardAccess node, HttpRequest request)
+    public static async Task<StationsView> ListAsync(IShardAccess node, HttpRequest request)
     {
-        var filter = Filter.Of(node, request, 1_000);
+        var filter = Filter.Of(node, request, JsonResponses.Limit(request));
         List<StationLine> all = [];
         var shards = await ShardsAsync(node, filter);
         foreach (var shard in shards)
@@ -62,18 +54,15 @@ internal static class StationApi
 
         all.AddRange((await RejectedOnlyAsync(node, shards, filter)).ExceptBy(all.ConvertAll(line => line.Id), line => line.Id, StringComparer.Ordinal));
         var wanted = all.OrderBy(line => line.Id, StringComparer.Ordinal).Take(filter.Limit + 1).ToList();
-        return new JsonObject
-        {
-            ["station_count"] = await NodeApi.CountStationsAsync(node),
-            ["stations"] = await WriteAsync(node, wanted.Take(filter.Limit)),
-            ["next"] = wanted.Count > filter.Limit ? wanted[filter.Limit - 1].Id : null,
-        };
+        return new StationsView(
+            await NodeApi.CountStationsAsync(node), await WriteAsync(node, wanted.Take(filter.Limit)),
+            Next: wanted.Count > filter.Limit ? wanted[filter.Limit - 1].Id : null, Node: node.Options.NodeId);
     }
 
     /// <summary>Lists the stations with the oldest data first. It scans all windows of the passivated stations.</summary>
-    public static async Task<JsonNode> StaleAsync(IShardAccess node, HttpRequest request)
+    public static async Task<List<StationLineView>> StaleAsync(IShardAccess node, HttpRequest request)
     {
-        var filter = Filter.Of(node, request, 50);
+        var filter = Filter.Of(node, request, JsonResponses.Limit(request));
         // The station with the newest data is dequeued first.
         var longest = new PriorityQueue<StationLine, long>();
         void Add(StationLine line)
@@ -98,7 +87,7 @@ internal static class StationApi
     }
 
     /// <summary>Returns a station of this node's shards, whether in memory or passivated, or null if there is none.</summary>
-    public static async Task<JsonObject?> FindAsync(IShardAccess node, IModuleAccess modules, string id, string inputOf)
+    public static async Task<StationView?> FindAsync(IShardAccess node, IModuleAccess modules, string id, string inputOf)
     {
         if (await CaptureAsync(node, id) is not { IsDeviceOnly: false } found) return null;
         var lags = await NodeApi.QueryAsync(node, node.Progress.LagsAsync);
@@ -145,24 +134,21 @@ internal static class StationApi
     /// Executes a command and responds once its effect has been committed. Returns 404 for an unknown station, and 409 if another node owns the
     /// station or the outcome is unknown.
     /// </summary>
-    public static async Task<IResult> ExecuteAsync(IAdminAccess node, IHistoryAccess history, HttpRequest request, StationCommand command)
+    public static async Task<StationOrderedView> ExecuteAsync(IAdminAccess node, IHistoryAccess history, StationOrder order, StationCommand command)
     {
-        var (id, by) = await CommandBody.ReadAsync(request, "id");
+        var (id, by) = order;
         if (node.Admin?.Stations is not { } service) throw RequestRefusedException.NodeIsStarting();
         id = node.StationIdOf(id);
         var receipt = await service.ExecuteAsync(id, command, by);
         var deletesHistory = command == StationCommand.Forget && HistoryApi.IsKept(history);
         if (receipt.Outcome is not (StationCommandOutcome.Done or StationCommandOutcome.UnknownStation))
-            return JsonResponses.Error(StatusCodes.Status409Conflict, receipt.Why + (deletesHistory ? " Repeat the command to delete the history." : ""));
+            throw new RequestRefusedException(
+                StatusCodes.Status409Conflict, receipt.Why + (deletesHistory ? " Repeat the command to delete the history." : ""));
         var isKnown = receipt.Outcome == StationCommandOutcome.Done;
         if (deletesHistory) isKnown = await HistoryApi.ForgetAsync(history, id, hadState: isKnown);
-        if (!isKnown) return JsonResponses.Error(StatusCodes.Status404NotFound, receipt.Why);
-        var done = new JsonObject { ["station"] = id, ["order"] = Name(command), ["by"] = by, ["shard"] = receipt.Shard.Value, ["node"] = node.Options.NodeId };
-        if (deletesHistory) done["history_deleted"] = true;
-        return JsonResponses.Json(done);
+        if (!isKnown) throw new RequestRefusedException(StatusCodes.Status404NotFound, receipt.Why);
+        return new StationOrderedView(id, command.ToString().ToLowerInvariant(), by, receipt.Shard.Value, node.Options.NodeId, deletesHistory);
     }
-
-    public static string Name(StationCommand command) => command.ToString().ToLowerInvariant();
 
     private static async Task<IReadOnlyList<ShardId>> ShardsAsync(IShardAccess node, Filter filter) =>
         [.. (await NodeApi.AskAsync(node, shards => shards.SelectAsync(shard => shard.Id))).Where(shard => (filter.Shard ?? shard.Value) == shard.Value)];
@@ -230,7 +216,7 @@ internal static class StationApi
         }
     }
 
-    private static async Task<JsonArray> WriteAsync(IShardAccess node, IEnumerable<StationLine> lines)
+    private static async Task<List<StationLineView>> WriteAsync(IShardAccess node, IEnumerable<StationLine> lines)
     {
         var shown = lines.ToList();
         var paused = new HashSet<string>(StringComparer.Ordinal);
@@ -240,7 +226,7 @@ internal static class StationApi
             paused.UnionWith(rows.Where(StationRows.IsPaused).Select(row => row.Key));
         }
 
-        return new JsonArray([.. shown.Select(line => (JsonNode)StationViews.Line(line with { IsPaused = line.IsPaused || paused.Contains(line.Id) }))]);
+        return shown.ConvertAll(line => StationViews.Line(line with { IsPaused = line.IsPaused || paused.Contains(line.Id) }, node.Options.NodeId));
     }
 
     // Loads a passivated station from the database. Only the shard's owner can guarantee that the stored state is current.
@@ -268,7 +254,7 @@ internal static class StationApi
             }
 
             var prefix = node.StationIdOf(request.Query["prefix"].ToString());
-            return new Filter(prefix, shard, request.Query["after"].ToString(), JsonResponses.Limit(request, limit));
+            return new Filter(prefix, shard, request.Query["after"].ToString(), limit);
         }
     }
 }

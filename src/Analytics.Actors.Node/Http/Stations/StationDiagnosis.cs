@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
@@ -11,6 +10,7 @@ using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Engine.Progress;
 using Analytics.Actors.Node.Hosting.Diagnostics;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Http.Fleet;
 using Analytics.Actors.Node.Http.Monitoring;
 using Analytics.Actors.Node.Texts;
@@ -114,18 +114,12 @@ internal sealed class StationDiagnosis
 
     private bool Exists => station.Windows.Any(window => !window.IsEmpty) || station.IsPaused || station.Calls.Count > 0 || station.Timers.Count > 0;
 
-    /// <summary>Returns whether a diagnosis says only that the station is unknown.</summary>
-    public static bool IsUnknownStation(JsonObject diagnosis) => diagnosis["topics"] is JsonArray { Count: 0 } && !IsDevice(diagnosis);
-
-    /// <summary>Returns whether a diagnosis describes a device instead of a station.</summary>
-    public static bool IsDevice(JsonObject diagnosis) => diagnosis["device"] is not null;
-
     private bool IsDeviceOnly => !Exists && (station.IsDeviceOnly || entries.Count > 0);
 
     /// <summary>True if the shard's owner responded and has no trace of the station.</summary>
     private bool IsUnknown => !Exists && facts.DeadLetters.Count == 0 && facts.Issues.Count == 0 && facts.Silent.Length == 0;
 
-    public static JsonObject Diagnose(PipelineConfiguration pipeline, StationFacts facts, string node, DateTimeOffset now) =>
+    public static WhyView Diagnose(PipelineConfiguration pipeline, StationFacts facts, string node, DateTimeOffset now) =>
         new StationDiagnosis(pipeline, facts, now).Diagnose(node);
 
     /// <summary>Describes a station that has only dead letters.</summary>
@@ -142,7 +136,7 @@ internal sealed class StationDiagnosis
     /// <summary>Returns a message suffix that suggests a similar station id, or an empty string.</summary>
     public static string SimilarHint(string? known) => known is null ? "" : $" Did you mean \"{known}\"?";
 
-    private JsonObject Diagnose(string node)
+    private WhyView Diagnose(string node)
     {
         List<Finding> found = IsDeviceOnly ? [.. OfEntries(), .. OfDevice(), .. OfCharger(), .. OfStation(), .. OfLag()]
             : IsUnknown ? [OfUnknown(), .. OfWaits()] :
@@ -154,44 +148,13 @@ internal sealed class StationDiagnosis
         var findings = found.OrderByDescending(finding => finding.IsProblem).ToList();
         var isOk = !findings.Exists(finding => finding.IsProblem);
         var isStation = !IsUnknown && !IsDeviceOnly;
-        var diagnosis = new JsonObject
-        {
-            ["station"] = station.Id,
-            ["known"] = Exists,
-            ["near"] = IsDeviceOnly ? null : facts.Near,
-            ["node"] = node,
-            ["shard"] = station.Shard.Value,
-            ["ok"] = isOk,
-            ["summary"] = Summary(findings, isOk),
-            ["findings"] = new JsonArray([.. findings.Select(finding => (JsonNode)new JsonObject
-            {
-                ["what"] = finding.What,
-                ["detail"] = finding.Detail,
-                ["next"] = finding.Next,
-                ["severity"] = finding.IsProblem ? "problem" : "info",
-            })]),
-            ["topics"] = new JsonArray([.. statuses.Values.Where(_ => isStation).Select(status => (JsonNode)new JsonObject
-            {
-                ["topic"] = status.Topic,
-                ["state"] = status.State,
-                ["came"] = status.CameMs,
-                ["newest"] = status.NewestMs,
-                ["why"] = status.Why,
-            })]),
-            ["modules"] = new JsonArray([.. modules.Where(_ => isStation).Select(module => (JsonNode)new JsonObject
-            {
-                ["module"] = module.Module,
-                ["state"] = module.State,
-                ["time"] = module.AtMs,
-                ["why"] = module.Why,
-                ["next"] = module.Next,
-            })]),
-            ["dead_letters"] = facts.DeadLetters.Count,
-            ["lag"] = facts.Lag,
-        };
-        if (facts.Waits.Count > 0) diagnosis["waits"] = TopicWait.ToJson(facts.Waits);
-        if (IsDeviceOnly) diagnosis["device"] = DeviceViews.ToJson(entries);
-        return diagnosis;
+        return new WhyView(
+            station.Id, Known: Exists, Near: IsDeviceOnly ? null : facts.Near, node, station.Shard.Value, isOk, Summary(findings, isOk),
+            findings.ConvertAll(finding => new FindingView(finding.What, finding.Detail, finding.Next, finding.IsProblem ? "problem" : "info")),
+            isStation ? [.. statuses.Values.Select(status => new TopicStateView(status.Topic, status.State, status.CameMs, status.NewestMs, status.Why))] : [],
+            isStation ? modules.ConvertAll(module => new ModuleStateView(module.Module, module.State, module.AtMs, module.Why, module.Next)) : [],
+            facts.DeadLetters.Count, facts.Lag, TopicWait.ToViews(facts.Waits),
+            IsDeviceOnly ? entries.ConvertAll(entry => new DeviceView(entry.Lookup, entry.Station, entry.HeldItems)) : null);
     }
 
     private string Summary(List<Finding> findings, bool isOk)

@@ -1,9 +1,9 @@
-using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Node.Hosting;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Http.Monitoring;
 using Analytics.Actors.Node.Http.Peers;
 using Microsoft.AspNetCore.Http;
@@ -16,55 +16,52 @@ namespace Analytics.Actors.Node.Http.Stations;
 /// </summary>
 internal sealed class StationFinder(IShardAccess node, IModuleAccess modules, IAdminAccess admin, NodePeers peers)
 {
-    private const string Path = "/api/v1/station";
-
     public static StationFinder Of(NodeFacade node, NodePeers peers) => new(node, node, node, peers);
 
     /// <param name="module">The module whose complete input is included, or empty for none.</param>
     /// <param name="isForNode">Whether to query only this node.</param>
     /// <returns>The station's state, or null if nothing is known, and the node that should have responded but did not.</returns>
-    public async Task<(JsonObject? Shown, string Silent)> FindAsync(string id, string module, bool isForNode, CancellationToken cancellation)
+    public async Task<(StationView? Shown, string Silent)> FindAsync(string id, string module, bool isForNode, CancellationToken cancellation)
     {
         var shard = node.Options.ShardOf(id);
         if (await StationApi.FindAsync(node, modules, id, module).ConfigureAwait(false) is { } found) return (found, "");
         if (isForNode || await NodeApi.RunsAsync(node, shard).ConfigureAwait(false)) return (null, "");
 
-        var (owner, response, silent) = await AskOwnerAsync(shard, $"{Path}?id={Uri.EscapeDataString(id)}&module={Uri.EscapeDataString(module)}", cancellation)
-            .ConfigureAwait(false);
+        var route = ApiRoutes.Stations.Show.With("id", id).With("module", module);
+        var (owner, response, silent) = await AskOwnerAsync(shard, route, cancellation).ConfigureAwait(false);
         if (response is not null) return (response, "");
         if (await StoredAsync(id, shard, owner).ConfigureAwait(false) is not { IsDeviceOnly: false } stored) return (null, silent);
         // While the owner is alive, the store lags behind it by its unsaved changes.
         var age = peers.Rows.FirstOrDefault(row => row.Entry.Node == owner.Name)?.AgeMs / 1000.0;
         var shown = StationViews.Station(node, stored.WithCurrentScores(modules), null, module);
-        return (ClusterMerge.Stale(shown, owner.Name.Length == 0 ? null : owner.Name, age), silent);
+        return (shown with { Node = owner.Name.Length == 0 ? null : owner.Name, Stale = true, AgeSeconds = age }, silent);
     }
 
     /// <summary>
     /// Diagnoses why a station has no results, preferably on the node that runs its shard. The parameters and the result are as for
     /// <see cref="FindAsync"/>.
     /// </summary>
-    public async Task<(JsonObject Shown, string Silent)> ExplainAsync(string id, bool isForNode, CancellationToken cancellation)
+    public async Task<(WhyView Shown, string Silent)> ExplainAsync(string id, bool isForNode, CancellationToken cancellation)
     {
         if (isForNode) return (await ExplainHereAsync(id, null, "", cancellation).ConfigureAwait(false), "");
-        var path = $"{Path}/why?id={Uri.EscapeDataString(id)}";
-        var (shown, silent) = await ExplainAsync(id, path, cancellation).ConfigureAwait(false);
-        if (shown["near"] is not null || shown["waits"] is not null || !StationDiagnosis.IsUnknownStation(shown)) return (shown, silent);
+        var route = ApiRoutes.Stations.Why.With("id", id);
+        var (shown, silent) = await ExplainAsync(id, route, cancellation).ConfigureAwait(false);
+        if (shown is not { Near: null, Waits: null, IsUnknownStation: true }) return (shown, silent);
         // Each node knows only the ids of its own stations, so ask all nodes for a similar id.
         var own = await ExplainHereAsync(id, null, "", cancellation).ConfigureAwait(false);
-        if (own["near"] is not null) return (own, silent);
-        var (others, _) = await peers.AskAllAsync(
-            path, response => response is { Status: StatusCodes.Status200OK } && response.Body["near"] is not null, cancellation).ConfigureAwait(false);
-        return (others.Count > 0 ? others[0].Body.AsObject() : shown, silent);
+        if (own.Near is not null) return (own, silent);
+        var others = await peers.AskAllAsync(route, cancellation).ConfigureAwait(false);
+        return (others.Received.Select(response => response.Body).FirstOrDefault(other => other.Near is not null) ?? shown, silent);
     }
 
     /// <summary>Returns the sentences that follow "not found" for an unknown station id, with what is known about that id.</summary>
     public async Task<string> HintAsync(string id, CancellationToken cancellation)
     {
         var diagnosis = (await ExplainAsync(id, isForNode: false, cancellation).ConfigureAwait(false)).Shown;
-        if (StationDiagnosis.IsDevice(diagnosis)) return $" {diagnosis["summary"]}";
+        if (diagnosis.IsDevice) return $" {diagnosis.Summary}";
         return await NodeApi.QueryAsync(node, () => StationApi.DeadLettersAsync(admin, id, cancellation)).ConfigureAwait(false) is { Count: > 0 } deadLetters
             ? $" {StationDiagnosis.DescribeRejected(deadLetters)}"
-            : (string?)diagnosis["near"] is { } near ? StationDiagnosis.SimilarHint(near) : " Check the id with \"analytics stations\".";
+            : diagnosis.Near is { } near ? StationDiagnosis.SimilarHint(near) : " Check the id with \"analytics stations\".";
     }
 
     /// <summary>Returns the input that a call of the module would currently receive.</summary>
@@ -75,17 +72,17 @@ internal sealed class StationFinder(IShardAccess node, IModuleAccess modules, IA
         if (await StationApi.CaptureAsync(node, id).ConfigureAwait(false) is { IsDeviceOnly: false } here)
             return StationViews.Input(module, here);
         var (shown, _) = await FindAsync(id, module.Name, isForNode: false, cancellation).ConfigureAwait(false);
-        return shown?["input"] is JsonObject fields
-            ? ReceivedInput.Of(fields, node.Pipeline, state: shown["state"])
+        return shown?.Input is { } fields
+            ? ReceivedInput.Of(fields, node.Pipeline, state: shown.State)
             : throw new RequestRefusedException(StatusCodes.Status404NotFound, StationDiagnosis.NotFound(id));
     }
 
-    private async Task<(JsonObject Shown, string Silent)> ExplainAsync(string id, string path, CancellationToken cancellation)
+    private async Task<(WhyView Shown, string Silent)> ExplainAsync(string id, GetRoute<WhyView> route, CancellationToken cancellation)
     {
         var shard = node.Options.ShardOf(id);
         if (await NodeApi.RunsAsync(node, shard).ConfigureAwait(false))
             return (await ExplainHereAsync(id, null, "", cancellation).ConfigureAwait(false), "");
-        var (owner, response, silent) = await AskOwnerAsync(shard, path, cancellation).ConfigureAwait(false);
+        var (owner, response, silent) = await AskOwnerAsync(shard, route, cancellation).ConfigureAwait(false);
         if (response is not null) return (response, "");
         var stored = await StoredAsync(id, shard, owner).ConfigureAwait(false) ?? CapturedStation.Unknown(id, shard, owner.Epoch);
         return (await ExplainHereAsync(id, stored, silent, cancellation).ConfigureAwait(false), silent);
@@ -94,7 +91,7 @@ internal sealed class StationFinder(IShardAccess node, IModuleAccess modules, IA
     /// <summary>Diagnoses a station from the facts that this node has.</summary>
     /// <param name="elsewhere">The stored snapshot of a station that another node owns, or null if this node owns the station.</param>
     /// <param name="silent">The owning node if it did not respond; otherwise empty.</param>
-    private async Task<JsonObject> ExplainHereAsync(string id, CapturedStation? elsewhere, string silent, CancellationToken cancellation)
+    private async Task<WhyView> ExplainHereAsync(string id, CapturedStation? elsewhere, string silent, CancellationToken cancellation)
     {
         var shard = node.Options.ShardOf(id);
         var captured = elsewhere ?? await StationApi.CaptureAsync(node, id)
@@ -125,21 +122,22 @@ internal sealed class StationFinder(IShardAccess node, IModuleAccess modules, IA
     // The other nodes are asked only during an outage on this node.
     private async Task<IReadOnlyList<OutageView>> OutagesAsync(CancellationToken cancellation)
     {
-        var own = await NodeApi.AskAsync(node, shards => OutageView.ReadAsync(modules, shards));
+        var own = await NodeApi.AskAsync(node, shards => OutageViews.ReadAsync(modules, shards));
         if (own.Count == 0) return own;
         var responses = await Task.WhenAll(peers.Running.Select(
-            other => peers.SendAsync(other.Node, HttpMethod.Get, "/api/v1/modules", null, node.QueryTimeout(peers.Limit), cancellation)));
-        return OutageView.Merge(own.Concat(responses.SelectMany(response => response?.Body as JsonArray ?? []).SelectMany(OutageView.In)));
+            other => peers.GetAsync(other.Node, ApiRoutes.Modules.List, node.QueryTimeout(peers.Limit), cancellation)));
+        return OutageViews.Merge(own.Concat(responses.SelectMany(response => response?.Body ?? []).SelectMany(module => module.Outages ?? [])));
     }
 
     // Queries the shard's latest owner. The response is null if the owner lacks the station or does not respond. In the second case, Silent is its name.
-    private async Task<(ShardOwner Owner, JsonObject? Response, string Silent)> AskOwnerAsync(ShardId shard, string path, CancellationToken cancellation)
+    private async Task<(ShardOwner Owner, T? Response, string Silent)> AskOwnerAsync<T>(ShardId shard, GetRoute<T> route, CancellationToken cancellation)
+        where T : class
     {
         var owner = await NodeApi.QueryAsync(node, () => node.Stored.OwnerAsync(shard)).ConfigureAwait(false);
         if (owner.Name.Length == 0 || owner.Name == node.Options.NodeId) return (owner, null, "");
-        var response = await peers.SendAsync(owner.Name, HttpMethod.Get, path, null, peers.Limit, cancellation).ConfigureAwait(false);
-        return response is { Status: StatusCodes.Status200OK }
-            ? (owner, response.Body.AsObject(), "")
+        var response = await peers.GetAsync(owner.Name, route, peers.Limit, cancellation).ConfigureAwait(false);
+        return response?.Body is { } body
+            ? (owner, body, "")
             : (owner, null, response is { Status: StatusCodes.Status404NotFound } ? "" : owner.Name);
     }
 

@@ -17,6 +17,7 @@ using Analytics.Actors.Engine.Stations.Timers;
 using Analytics.Actors.Engine.Views;
 using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Node.Hosting;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Http.Fleet;
 using Analytics.Actors.Node.Http.Peers;
 
@@ -125,7 +126,7 @@ internal sealed record CapturedStation(
 }
 
 /// <summary>
-/// Captures station snapshots and converts them to JSON. Only the capture runs on the loop's thread, because windows can be large and
+/// Captures station snapshots and describes them. Only the capture runs on the loop's thread, because windows can be large and
 /// stations numerous.
 /// </summary>
 internal static class StationViews
@@ -136,15 +137,11 @@ internal static class StationViews
     private static readonly JsonDocumentOptions Deep = new() { MaxDepth = 128 };
 
     /// <summary>Returns the recent unresolved station issues, newest first.</summary>
-    public static JsonNode Issues(INodeInfo node, int limit) => new JsonArray([.. node.Observer.Issues.Recent().SelectMany(alike => alike)
-        .Where(issue => issue.Station.Length > 0).OrderByDescending(issue => issue.At).Take(limit).Select(issue => (JsonNode)new JsonObject
-        {
-            ["station"] = issue.Station,
-            ["of"] = issue.Origin,
-            ["kind"] = issue.Kind,
-            ["time"] = issue.At.ToUnixTimeMilliseconds(),
-            ["text"] = issue.Text,
-        })]);
+    public static List<TroubleView> Issues(INodeInfo node, int limit) =>
+    [
+        .. node.Observer.Issues.Recent().SelectMany(alike => alike).Where(issue => issue.Station.Length > 0).OrderByDescending(issue => issue.At).Take(limit)
+            .Select(issue => new TroubleView(issue.Station, node.Options.NodeId, issue.Origin, issue.Kind, issue.At.ToUnixTimeMilliseconds(), issue.Text)),
+    ];
 
     /// <summary>
     /// Returns the first matching stations in memory, sorted by id. A shard may have 100,000 stations, and it processes no records during
@@ -167,21 +164,8 @@ internal static class StationViews
             return new StationLine(rows.Key, shard.Value, held.Count, held.Max(window => window.NewestTimeMs), 0, false, false);
         });
 
-    public static JsonObject Line(in StationLine line)
-    {
-        var shown = new JsonObject
-        {
-            ["station"] = line.Id,
-            ["shard"] = line.Shard,
-            ["topics"] = line.Topics,
-            ["newest"] = line.NewestMs,
-            ["calls_owed"] = line.PendingCalls,
-            ["paused"] = line.IsPaused,
-            ["in_memory"] = line.IsInMemory,
-        };
-        if (line.DeadLetters > 0) shown["dead_letters"] = line.DeadLetters;
-        return shown;
-    }
+    public static StationLineView Line(in StationLine line, string node) =>
+        new(line.Id, node, line.Shard, line.Topics, line.NewestMs, line.PendingCalls, line.IsPaused, line.IsInMemory, line.DeadLetters);
 
     /// <summary>Captures a station that is in memory. Runs on the thread of the shard's executor.</summary>
     public static CapturedStation? Capture(ReadOnlyShard? shard, string id) =>
@@ -245,19 +229,31 @@ internal static class StationViews
 
     /// <param name="lag">The number of unread records of the station's shard, or null if it is unknown.</param>
     /// <param name="inputOf">The module whose complete input is included, or empty for none.</param>
-    public static JsonObject Station(INodeInfo node, CapturedStation station, long? lag, string inputOf)
+    public static StationView Station(INodeInfo node, CapturedStation station, long? lag, string inputOf)
     {
-        var shown = Station(node, station, lag);
+        var pipeline = node.Pipeline;
         var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
-        if (StationReliability.Of(
-            station.Id, station.Shard.Value, ReliabilityViews.Of(node.Pipeline), FleetPolicies.Of(node.Pipeline), station.GunsOf, nowMs)
-            is { } reliability)
-            shown["reliability"] = reliability;
-
-        if (inputOf.Length == 0) return shown;
-        shown["input"] = JsonNode.Parse(Input(NodeApi.ModuleOf(node, inputOf), station).ToJson(), documentOptions: Deep);
-        if (station.StateOf(inputOf) is { IsEmpty: false } state) shown["state"] = Parse(state);
-        return shown;
+        var clock = station.Clock ?? pipeline.TimeZone;
+        var windows = station.Windows.OrderBy(window => window.Topic, StringComparer.Ordinal).ToDictionary(window => window.Topic, window => new WindowView(
+            window.IsEmpty, window.Bytes, Age(window.NewestMs, nowMs), window.Failure, window.FirstPeriod?.EndMs,
+            window.Fragment is { } fragment ? Fields(fragment) : null));
+        // Clients need the code tables to display coded window values, such as tariffs.
+        var codeTables = JsonSerializer.SerializeToNode(pipeline.CodeTables)!.AsObject();
+        var results = new JsonObject(station.Results.Select(result => KeyValuePair.Create(result.Module, Parse(result.Json))));
+        return new StationView(
+            station.Id, node.Options.NodeId, station.Shard.Value, station.Epoch.Value, station.IsInMemory, station.IsPaused,
+            station.Windows.Max(window => window.NewestMs), clock.ToLocalTime(nowMs).ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture), clock.Text,
+            lag, station.Calls.Count, windows, codeTables, results,
+            [.. pipeline.Modules.Values.Where(module => module.Enabled).Select(module => Module(pipeline, module, station, nowMs))],
+            [.. station.Calls.Select(call => new CallView(call.Module, call.State, call.Attempts, call.CapturedMs, call.DueMs, call.Batches))],
+            [.. station.Recent.Select(outcome => Answer(pipeline, outcome))])
+        {
+            Timers = [.. station.Timers.OrderBy(timer => timer.DueMs).Select(timer => new TimerView(timer.Module, timer.Name, timer.DueMs))],
+            Reliability = StationReliability.Of(
+                station.Id, station.Shard.Value, ReliabilityViews.Of(pipeline), FleetPolicies.Of(pipeline), station.GunsOf, nowMs),
+            Input = inputOf.Length == 0 ? null : Parse(Input(NodeApi.ModuleOf(node, inputOf), station).ToJson())?.AsObject(),
+            State = station.StateOf(inputOf) is { IsEmpty: false } state ? Parse(state)?.AsObject() : null,
+        };
     }
 
     // Builds the input that a call of the module would currently receive.
@@ -289,78 +285,10 @@ internal static class StationViews
             && station.LastOutcomes().GetValueOrDefault(dependency).Outcome is Core.Protocol.Outcome.Nothing or Core.Protocol.Outcome.Error;
     }
 
-    private static JsonObject Station(INodeInfo node, CapturedStation station, long? lag)
-    {
-        var now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
-        var clock = station.Clock ?? node.Pipeline.TimeZone;
-        var windows = new JsonObject();
-        foreach (var window in station.Windows.OrderBy(window => window.Topic, StringComparer.Ordinal))
-        {
-            var shown = new JsonObject
-            {
-                ["empty"] = window.IsEmpty,
-                ["bytes"] = window.Bytes,
-                ["age_seconds"] = Age(window.NewestMs, now),
-            };
-            if (window.Failure is not null) shown["failed"] = window.Failure;
-            if (window.FirstPeriod is { } open) shown["first_period_end"] = open.EndMs;
-            if (window.Fragment is { } fragment) shown["input"] = Fields(fragment);
-
-            windows[window.Topic] = shown;
-        }
-
-        return new JsonObject
-        {
-            ["station"] = station.Id,
-            ["node"] = node.Options.NodeId,
-            ["shard"] = station.Shard.Value,
-            ["epoch"] = station.Epoch.Value,
-            ["in_memory"] = station.IsInMemory,
-            ["paused"] = station.IsPaused,
-            ["newest"] = station.Windows.Max(window => window.NewestMs),
-            ["local_time"] = clock.ToLocalTime(now).ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture),
-            ["time_zone"] = clock.Text,
-            ["lag"] = lag,
-            ["calls_owed"] = station.Calls.Count,
-            ["windows"] = windows,
-            // Clients need the code tables to display coded window values, such as tariffs.
-            ["code_tables"] = new JsonObject(
-                node.Pipeline.CodeTables.Select(table => KeyValuePair.Create(table.Key, (JsonNode?)new JsonObject(
-                table.Value.Select(code => KeyValuePair.Create(code.Key, (JsonNode?)code.Value)))))),
-            ["results"] = new JsonObject(station.Results.Select(result => KeyValuePair.Create(result.Module, Parse(result.Json)))),
-            ["modules"] = new JsonArray(
-                [.. node.Pipeline.Modules.Values.Where(module => module.Enabled).Select(module => (JsonNode)Module(node.Pipeline, module, station, now))]),
-            ["calls"] = new JsonArray([.. station.Calls.Select(call => (JsonNode)new JsonObject
-            {
-                ["module"] = call.Module,
-                ["state"] = call.State,
-                ["attempts"] = call.Attempts,
-                ["captured"] = call.CapturedMs,
-                ["due"] = call.DueMs,
-                ["batches"] = new JsonArray([.. call.Batches.Select(batch => (JsonNode)batch)]),
-            })]),
-            ["timers"] = new JsonArray([.. station.Timers.OrderBy(timer => timer.DueMs).Select(timer => (JsonNode)new JsonObject
-            {
-                ["module"] = timer.Module,
-                ["name"] = timer.Name,
-                ["due"] = timer.DueMs,
-            })]),
-            ["answers"] = new JsonArray([.. station.Recent.Select(outcome => (JsonNode)new JsonObject
-            {
-                ["time"] = outcome.AtMs,
-                ["module"] = outcome.Module,
-                ["batch_id"] = outcome.BatchId.Length == 0 ? null : outcome.BatchId,
-                ["outcome"] = outcome.Outcome.ToString().ToLowerInvariant(),
-                ["reason"] = outcome.Reason,
-                ["attempt"] = outcome.Attempt,
-                ["began"] = outcome.Call is { BeganMs: > 0 and var began } ? began : null,
-                ["took_ms"] = outcome.Call?.TookMs,
-                ["took_us"] = outcome.Call?.TookUs,
-                ["without"] = new JsonArray([.. (outcome.Call?.Without ?? []).Select(topic => (JsonNode)topic)]),
-                ["after"] = new JsonArray([.. Before(node.Pipeline, outcome).Select(module => (JsonNode)module)]),
-            })]),
-        };
-    }
+    private static AnswerView Answer(PipelineConfiguration pipeline, RecentOutcome outcome) => new(
+        outcome.AtMs, outcome.Module, outcome.BatchId.Length == 0 ? null : outcome.BatchId, outcome.Outcome.ToString().ToLowerInvariant(), outcome.Reason,
+        outcome.Attempt, Began: outcome.Call is { BeganMs: > 0 and var began } ? began : null, outcome.Call?.TookMs, outcome.Call?.TookUs,
+        Without: [.. outcome.Call?.Without ?? []], After: [.. Before(pipeline, outcome)]);
 
     public static JsonObject Fields(InputFragment fragment) =>
         new(fragment.Names.Select(name => KeyValuePair.Create(name, Parse(fragment.GetJson(name)))));
@@ -381,38 +309,27 @@ internal static class StationViews
     }
 
     // Describes the topics that are currently available to a call of the module.
-    private static JsonObject Module(PipelineConfiguration pipeline, ModuleConfiguration module, CapturedStation station, long nowMs)
+    private static StationModuleView Module(PipelineConfiguration pipeline, ModuleConfiguration module, CapturedStation station, long nowMs)
     {
         var windows = station.Windows.Concat(station.Globals).ToDictionary(window => window.Topic, StringComparer.Ordinal);
         bool Has(string topic) => windows.TryGetValue(topic, out var window) && window is { HasInput: true, Failure: null };
-        JsonArray Names(IEnumerable<string> topics) => new([.. topics.Select(topic => (JsonNode)topic)]);
         var available = module.Topics.Where(Has).ToList();
-        var shown = new JsonObject
+        var dependencies =
+            from name in module.DependsOn
+            let topic = pipeline.Modules[name].OutputTopic
+            select new DependencyView(name, Has(topic), Age(windows.GetValueOrDefault(topic)?.NewestMs, nowMs));
+        return new StationModuleView(
+            module.Name, module.OutputTopic, Ready: Missing(module, Has).Count == 0,
+            AvailabilityRatio: module.Topics.Count == 0 ? 0 : Math.Round((double)available.Count / module.Topics.Count, 3),
+            station.StateOf(module.Name).Length, available,
+            MissingTopics: [.. module.Topics.Where(topic => !windows.TryGetValue(topic, out var window) || !window.HasInput)],
+            FailedTopics: [.. module.Topics.Where(topic => windows.TryGetValue(topic, out var window) && window.Failure is not null)], [.. dependencies])
         {
-            ["module"] = module.Name,
-            ["output"] = module.OutputTopic,
-            ["ready"] = Missing(module, Has).Count == 0,
-            ["availability_ratio"] = module.Topics.Count == 0 ? 0 : Math.Round((double)available.Count / module.Topics.Count, 3),
-            ["state_bytes"] = station.StateOf(module.Name).Length,
-            ["available_topics"] = Names(available),
-            ["missing_topics"] = Names(module.Topics.Where(topic => !windows.TryGetValue(topic, out var window) || !window.HasInput)),
-            ["failed_topics"] = Names(module.Topics.Where(topic => windows.TryGetValue(topic, out var window) && window.Failure is not null)),
-            ["depends_on"] = new JsonArray([.. module.DependsOn.Select(name =>
-            {
-                var topic = pipeline.Modules[name].OutputTopic;
-                return (JsonNode)new JsonObject
-                {
-                    ["module"] = name,
-                    ["available"] = Has(topic),
-                    ["age_seconds"] = Age(windows.GetValueOrDefault(topic)?.NewestMs, nowMs),
-                };
-            })]),
+            Scores = module.Forecast is { } forecast
+                ? ScoreViews.Of(forecast.Of, station.Scores.FirstOrDefault(scores => scores.Module == module.Name).Totals) : null,
+            HistorySeconds = module.HistoryMs / 1000.0,
+            Forecast = module is { HistoryMs: not null, Forecast: { } compared } ? ForecastViews.Of(compared, station) : null,
         };
-        if (module.Forecast is { } forecast)
-            shown["scores"] = ScoreJson.Of(forecast.Of, station.Scores.FirstOrDefault(scores => scores.Module == module.Name).Totals);
-        if (module.HistoryMs is { } historyMs) shown["history_seconds"] = historyMs / 1000.0;
-        if (module is { HistoryMs: not null, Forecast: { } compared }) shown["forecast"] = ForecastViews.Of(compared, station);
-        return shown;
     }
 
     private static List<(string Module, VersionScores? Totals)> ScoresOf(IEnumerable<StationForecast> forecasts) =>

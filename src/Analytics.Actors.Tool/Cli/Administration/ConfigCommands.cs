@@ -1,7 +1,6 @@
 using System.CommandLine;
-using System.Globalization;
-using System.Text.Json.Nodes;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Http.Contract;
 using static Analytics.Actors.Tool.Terminal.Tables;
 
 namespace Analytics.Actors.Tool.Cli.Administration;
@@ -12,14 +11,12 @@ namespace Analytics.Actors.Tool.Cli.Administration;
 /// </summary>
 internal sealed class ConfigCommands(CliContext context)
 {
-    /// <summary>The route for a plan that loads no code.</summary>
-    public const string PlanOnly = $"{Root}/plan?code=false";
-
-    private const string Root = "/api/v1/config";
-
     // A pipeline reads dozens of partitions, which is too many to list.
     private const int OffsetsShown = 4;
     private const int CodeChangesShown = 10;
+    /// <summary>The route for a plan that loads no code.</summary>
+    public static readonly PostRoute<PipelineOrder, PlanView> PlanOnly = ApiRoutes.Configuration.Plan.With("code", "false");
+
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     public Command Plan()
@@ -33,7 +30,7 @@ internal sealed class ConfigCommands(CliContext context)
         {
             var text = InputFiles.PipelineText(parse.GetValue(file)!, parse.InvocationConfiguration.Error);
             return view.ShowAsync(
-                parse, (node, stop) => node.PostAsync($"{Root}/plan", new JsonObject { ["text"] = text }, stop), Describe, cancellation,
+                parse, (node, stop) => node.PostAsync(ApiRoutes.Configuration.Plan, new PipelineOrder(text), stop), Describe, cancellation,
                 ExitCodeOf);
         });
         HelpWithExamples.AddTo(command, """
@@ -65,17 +62,16 @@ internal sealed class ConfigCommands(CliContext context)
         command.SetAction((parse, cancellation) =>
         {
             var text = InputFiles.PipelineText(parse.GetValue(file)!, parse.InvocationConfiguration.Error);
-            var body = new JsonObject { ["text"] = text, ["by"] = parse.GetValue(by), ["comment"] = parse.GetValue(comment) };
-            if (parse.GetValue(expect) is { } version) body["expected"] = version;
+            var body = new PipelineOrder(text, parse.GetValue(by), parse.GetValue(comment), parse.GetValue(expect));
             var limit = TimeSpan.FromSeconds(parse.GetValue(wait));
             return view.ShowAsync(parse, async (node, stop) =>
             {
                 if (await node.PostAsync(PlanOnly, body, stop).ConfigureAwait(false) is not { } plan) return null;
-                await AnnounceLossAsync(view, parse, plan, body, parse.GetValue(yes), stop).ConfigureAwait(false);
-                var applied = await node.PostAsync($"{Root}/apply", body, stop).ConfigureAwait(false);
-                if (applied is not null && IsTrue(applied["applied"]))
-                    applied["behind"] = await WaitForNodesAsync(node, (long)Number(applied["version"]), limit, stop).ConfigureAwait(false);
-                return applied;
+                var announced = await AnnounceLossAsync(view, parse, plan, parse.GetValue(yes), stop).ConfigureAwait(false);
+                var order = body with { Expected = body.Expected ?? announced };
+                var applied = await node.PostAsync(ApiRoutes.Configuration.Apply, order, stop).ConfigureAwait(false);
+                return applied?.Version is { } version
+                    ? new ActivatedPlan(applied, await WaitForNodesAsync(node, version, limit, stop).ConfigureAwait(false)) : applied;
             }, Describe, cancellation, ExitCodeOf);
         });
         HelpWithExamples.AddTo(command, """
@@ -103,10 +99,8 @@ internal sealed class ConfigCommands(CliContext context)
         var command = new Command("show", "Show the cluster's pipeline versions and the version that each node runs.") { version, text };
         var view = new ApiView(context, command, isWatched: false);
         command.SetAction((parse, cancellation) => view.ShowAsync(
-            parse, (node, stop) =>
-            node.GetAsync(
-                parse.GetValue(version) is { } number ? $"{Root}?version={number.ToString(CultureInfo.InvariantCulture)}" : Root, stop),
-            response => parse.GetValue(text) ? response["text"]!.GetValue<string>().TrimEnd('\n')
+            parse, ApiRoutes.Configuration.Show.With("version", parse.GetValue(version)),
+            response => parse.GetValue(text) ? response.Text.TrimEnd('\n')
                 : History(response, hasText: !context.IsRedrawn || parse.GetValue(version) is not null),
             cancellation, isVerbatim: true));
         HelpWithExamples.AddTo(command, """
@@ -118,92 +112,100 @@ internal sealed class ConfigCommands(CliContext context)
     }
 
     /// <summary>Shows the destructive changes of a plan before it is applied, and asks in a terminal.</summary>
-    /// <param name="body">The request that applies the plan. It is bound to the version of the plan.</param>
-    internal static async Task AnnounceLossAsync(ApiView view, ParseResult parse, JsonNode plan, JsonObject body, bool isConfirmed, CancellationToken stop)
+    /// <returns>The version to which the request must then be bound, or null if the plan has no such changes.</returns>
+    internal static async Task<long?> AnnounceLossAsync(ApiView view, ParseResult parse, PlanView plan, bool isConfirmed, CancellationToken stop)
     {
-        if (IsTrue(plan["refused"]) || plan["changes"]!.AsArray().Where(change => IsTrue(change!["destructive"])).ToList() is not [_, ..] changes) return;
-        body["expected"] ??= (long?)plan["current"];
+        if (plan.Refused || plan.Changes.Where(change => change.Destructive).ToList() is not [_, ..] changes) return null;
         var text = $"{string.Join('\n', changes.Select(DescribeChange))}.";
         await view.AskOrWarnAsync(parse, isConfirmed, text, stop).ConfigureAwait(false);
+        return plan.Current;
     }
 
-    private static string DescribeChange(JsonNode? change) =>
-        Visible($"{change!["what"]}: {change["change"]}: {change["effect"]}{(IsTrue(change["destructive"]) ? " (destructive)" : "")}");
+    private static string DescribeChange(ChangeView change) =>
+        Visible($"{change.What}: {change.Change}: {change.Effect}{(change.Destructive ? " (destructive)" : "")}");
 
     private static Argument<string> FileArgument() => new("FILE") { Description = "Pipeline file." };
 
     // Returns the nodes that still run an older version when the timeout expires.
-    private async Task<JsonArray> WaitForNodesAsync(NodeClient node, long version, TimeSpan limit, CancellationToken cancellation)
+    private async Task<List<NodeVersionView>> WaitForNodesAsync(NodeClient node, long version, TimeSpan limit, CancellationToken cancellation)
     {
         for (var begun = context.Time.GetTimestamp(); ;)
         {
-            var shown = await node.GetAsync(Root, cancellation).ConfigureAwait(false);
-            var behind = (shown?["nodes"] as JsonArray ?? []).Where(line => Number(line!["version"]) < version).ToList();
-            if ((shown is not null && behind.Count == 0) || context.Time.GetElapsedTime(begun) >= limit)
-                return new JsonArray([.. behind.Select(line => line!.DeepClone())]);
+            var shown = await node.GetAsync(ApiRoutes.Configuration.Show, cancellation).ConfigureAwait(false);
+            var behind = (shown?.Nodes ?? []).Where(line => line.Version < version).ToList();
+            if ((shown is not null && behind.Count == 0) || context.Time.GetElapsedTime(begun) >= limit) return behind;
             await Task.Delay(PollInterval, context.Time, cancellation).ConfigureAwait(false);
         }
     }
 
-    private static int ExitCodeOf(JsonNode response) =>
-        IsTrue(response["refused"]) || response["conflict"] is not null
-            ? CommandRoot.BadArguments : response["behind"] is JsonArray { Count: > 0 }
-            ? CommandRoot.Failed
-        : CommandRoot.Done;
+    private static int ExitCodeOf(PlanView response) => response switch
+    {
+        { Refused: true } or AppliedPlanView { Conflict: not null } => CommandRoot.BadArguments,
+        ActivatedPlan { Behind.Count: > 0 } => CommandRoot.Failed,
+        _ => CommandRoot.Done,
+    };
 
     /// <summary>Returns the refusals, changes and warnings of a plan.</summary>
-    internal static List<string> DescribePlan(JsonNode response)
+    internal static List<string> DescribePlan(PlanView response)
     {
         List<string> lines = [];
-        foreach (var problem in response["problems"]!.AsArray()) lines.Add(Visible($"Rejected: {problem}"));
-        foreach (var refusal in response["refusals"]!.AsArray())
-            lines.Add(Visible($"Rejected: {refusal!["what"]}: {refusal["change"]}: {refusal["effect"]}"));
-        lines.AddRange(response["changes"]!.AsArray().Select(DescribeChange));
-        if (response["routing"] is JsonArray { Count: > 0 } rules)
-            lines.Add(Visible($"Routing rules that change at an offset: {string.Join(", ", rules.Select(rule => rule!["rule"]))}"));
-        foreach (var warning in response["warnings"]!.AsArray()) lines.Add(Visible($"Warning: {warning}"));
+        foreach (var problem in response.Problems) lines.Add(Visible($"Rejected: {problem}"));
+        foreach (var refusal in response.Refusals)
+            lines.Add(Visible($"Rejected: {refusal.What}: {refusal.Change}: {refusal.Effect}"));
+        lines.AddRange(response.Changes.Select(DescribeChange));
+        if (response.Routing is { Count: > 0 } rules)
+            lines.Add(Visible($"Routing rules that change at an offset: {string.Join(", ", rules.Select(rule => rule.Rule))}"));
+        foreach (var warning in response.Warnings) lines.Add(Visible($"Warning: {warning}"));
         return lines;
     }
 
-    private static string Describe(JsonNode response)
+    private static string Describe(PlanView response)
     {
-        if (response["conflict"] is { } other)
+        if (response is AppliedPlanView { Conflict: { } other })
             return $"Nothing was applied, because the current version is {other}. Run \"analytics config plan\" again.";
         var lines = DescribePlan(response);
-        if (IsTrue(response["unchanged"])) lines.Add($"No changes. The file is equivalent to version {response["current"]}.");
-        else if (IsTrue(response["refused"])) lines.Add($"Nothing was changed. Version {response["current"]} remains active.");
-        else if (response["version"] is { } version)
+        if (response.Unchanged) lines.Add($"No changes. The file is equivalent to version {response.Current}.");
+        else if (response.Refused) lines.Add($"Nothing was changed. Version {response.Current} remains active.");
+        else if (response is ActivatedPlan { Version: var version, Behind: var behind } activated)
         {
-            var froms = response["from_offsets"]!.AsArray().ToLookup(from => Number(from!["from"]) > 0);
+            var froms = activated.FromOffsets.ToLookup(from => from.From > 0);
             var begun = froms[true].ToList();
             var empty = froms[false].Count();
             foreach (var from in begun.Take(OffsetsShown))
-                lines.Add($"{from!["topic"]}[{from["partition"]}]: Version {version} applies from offset {from["from"]}.");
+                lines.Add($"{from.Topic}[{from.Partition}]: Version {version} applies from offset {from.From}.");
             if (begun.Count > OffsetsShown)
                 lines.Add($"{begun.Count - OffsetsShown} more partitions switch at their next record. Use --json to list them.");
             if (empty > 0) lines.Add($"{empty} empty partitions use version {version} from their first record.");
             lines.Add($"Version {version} was applied.");
-            var behind = response["behind"]!.AsArray();
             lines.Add(behind.Count == 0
                 ? "Every node runs it."
-                : $"It is not yet active on {string.Join(", ", behind.Select(line => $"{line!["node"]} (version {line["version"]})"))}. "
+                : $"It is not yet active on {string.Join(", ", behind.Select(line => $"{line.Node} (version {line.Version})"))}. "
                     + "Check /health and the log there.");
         }
-        else lines.Add($"The file can be applied on top of version {response["current"]}.");
+        else lines.Add($"The file can be applied on top of version {response.Current}.");
         return string.Join('\n', lines);
     }
 
-    private static string History(JsonNode response, bool hasText) => string.Join('\n',
+    private static string History(ConfigurationView response, bool hasText) => string.Join('\n',
     [
         Render([">version", "applied", "by", "comment"],
-            response["history"]!.AsArray()
+            response.History
                 .Select(line =>
-                    (IReadOnlyList<string>)[$"{line!["version"]}", Time(line["applied"]), Text(line["by"]), Text(line["comment"])])),
-        .. response["history"]!.AsArray().Where(line => $"{line!["code"]}".Length > 0).Take(CodeChangesShown)
-            .Select((line, index) => (index == 0 ? "\n" : "") + Visible($"Version {line!["version"]}: {line["code"]}")),
+                    (IReadOnlyList<string>)[$"{line.Version}", Time(line.Applied), Text(line.By), Text(line.Comment)])),
+        .. response.History.Where(line => line.Code is { Length: > 0 }).Take(CodeChangesShown)
+            .Select((line, index) => (index == 0 ? "\n" : "") + Visible($"Version {line.Version}: {line.Code}")),
         "",
         Render(["node", ">version"],
-            response["nodes"]!.AsArray().Select(line => (IReadOnlyList<string>)[Text(line!["node"]), $"{line["version"]}"])),
-        .. hasText ? (string[])["", response["text"]!.GetValue<string>().TrimEnd('\n')] : [],
+            response.Nodes.Select(line => (IReadOnlyList<string>)[Text(line.Node), $"{line.Version}"])),
+        .. hasText ? (string[])["", response.Text.TrimEnd('\n')] : [],
     ]);
+
+    /// <summary>An applied plan, with the nodes that do not run it yet.</summary>
+    private sealed record ActivatedPlan : AppliedPlanView
+    {
+        public ActivatedPlan(AppliedPlanView applied, List<NodeVersionView> behind)
+            : base(applied) => Behind = behind;
+
+        public List<NodeVersionView> Behind { get; init; }
+    }
 }

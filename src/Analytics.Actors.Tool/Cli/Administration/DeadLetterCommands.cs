@@ -5,8 +5,7 @@ using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting.Administration;
-using Analytics.Actors.Node.Http;
-using Analytics.Actors.Node.Http.Administration;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Tool.Terminal;
 using static Analytics.Actors.Tool.Terminal.Tables;
 
@@ -15,8 +14,6 @@ namespace Analytics.Actors.Tool.Cli.Administration;
 /// <summary>The <c>dead-letters list, show, replay, discard</c> commands.</summary>
 internal sealed class DeadLetterCommands(CliContext context)
 {
-    private const string Root = "/api/v1/dead-letters";
-
     // The maximum number of payload bytes in the human-readable output.
     private const int ShownMax = 2_000;
 
@@ -33,8 +30,10 @@ internal sealed class DeadLetterCommands(CliContext context)
         var command =
             new Command("dead-letters", "Inspect, replay or discard dead letters: unusable records and failed module calls.")
         {
-            List(), Show(), AdminCommand("replay", "Process records again, and repeat failed calls and their skipped dependents with the current code."),
-            AdminCommand("discard", "Close dead letters without processing them. They remain readable."),
+            List(), Show(),
+            AdminCommand("replay", ApiRoutes.DeadLetters.Replay,
+                "Process records again, and repeat failed calls and their skipped dependents with the current code."),
+            AdminCommand("discard", ApiRoutes.DeadLetters.Discard, "Close dead letters without processing them. They remain readable."),
         };
         HelpWithExamples.AddTo(command, """
             Examples:
@@ -67,20 +66,20 @@ internal sealed class DeadLetterCommands(CliContext context)
         command.SetAction((parse, cancellation) =>
         {
             var limit = filter.Limit(parse) ?? 100;
-            IEnumerable<(string Name, string Value)> query =
-                [.. filter.Given(parse), ("state", parse.GetValue(state)!), ("limit", limit.ToString(CultureInfo.InvariantCulture))];
-            if (parse.GetValue(after) is { } last) query = query.Append(("after", last));
+            var route = filter.AddTo(ApiRoutes.DeadLetters.List, parse).With("state", parse.GetValue(state)).With("limit", limit)
+                .With("after", parse.GetValue(after));
+            var grouping = filter.AddTo(ApiRoutes.DeadLetters.Groups, parse).With("state", parse.GetValue(state));
             List<CallGroupView> groups = [];
             return view.ShowAsync(
                 parse, async (node, stop) =>
                 {
-                    if (await node.GetAsync($"{Root}?{QueryOf(query)}", stop).ConfigureAwait(false) is not { } deadLetters) return null;
+                    if (await node.GetAsync(route, stop).ConfigureAwait(false) is not { } deadLetters) return null;
                     if (!view.AsJson(parse) && parse.GetValue(after) is null)
-                        groups = await GroupsAsync(node, [.. filter.Given(parse), ("state", parse.GetValue(state)!)], stop).ConfigureAwait(false);
+                        groups = await node.GetAsync(grouping, stop).ConfigureAwait(false) ?? [];
                     return deadLetters;
                 },
-                deadLetters => groups.Count == 0 ? Table((JsonArray)deadLetters, parse.GetValue(state)!, limit)
-                    : deadLetters is JsonArray { Count: > 0 } rows ? $"{Table(rows, parse.GetValue(state)!, limit)}\n\n{Table(groups)}" : Table(groups),
+                deadLetters => groups.Count == 0 ? Table(deadLetters, parse.GetValue(state)!, limit)
+                    : deadLetters.Count > 0 ? $"{Table(deadLetters, parse.GetValue(state)!, limit)}\n\n{Table(groups)}" : Table(groups),
                 cancellation);
         });
         return command;
@@ -91,11 +90,7 @@ internal sealed class DeadLetterCommands(CliContext context)
         var id = new Argument<string>("ID") { Description = "Dead letter id, such as 3-17." };
         var command = new Command("show", "Show one dead letter, its payload, and whether it can be replayed.") { id };
         var view = new ApiView(context, command, isWatched: false);
-        command.SetAction((parse, cancellation) =>
-        {
-            var path = PathOf(parse.GetValue(id)!);
-            return view.ShowAsync(parse, (node, stop) => node.GetAsync(path, stop), Describe, cancellation, isVerbatim: true);
-        });
+        command.SetAction((parse, cancellation) => view.ShowAsync(parse, RouteOf(parse.GetValue(id)!), Describe, cancellation, isVerbatim: true));
         return command;
     }
 
@@ -103,7 +98,7 @@ internal sealed class DeadLetterCommands(CliContext context)
     /// Builds the replay or discard command. It exits with 0 if all selected dead letters were handled. Otherwise it prints the reasons and
     /// exits with 1.
     /// </summary>
-    private Command AdminCommand(string what, string description)
+    private Command AdminCommand(string what, PostRoute<DeadLetterOrder, ReceiptView> route, string description)
     {
         var ids = new Argument<string[]>("ID")
         {
@@ -128,16 +123,15 @@ internal sealed class DeadLetterCommands(CliContext context)
             if (named.Count == 0 && given.Count == 0 && !parse.GetValue(all))
                 throw new BadArgumentsException(
                     $"\"dead-letters {what}\" requires ids, a filter (--topic, --reason, --module, --station, --since, --until) or --all.");
-            var body = new JsonObject { ["by"] = parse.GetValue(by) };
-            if (named.Count > 0) body["ids"] = new JsonArray([.. named.Select(id => (JsonNode)id)]);
-            foreach (var (name, value) in given) body[name] = value;
-            if (limit is { } most) body["limit"] = most;
-            if (parse.GetValue(all)) body["all"] = true;
-            if (parse.GetValue(withHandler)) body["with_handler"] = true;
-            var error = parse.InvocationConfiguration.Error;
-            return view.ShowAsync(parse, (node, stop) => PostAsync(node, $"{Root}/{what}", body, error, stop), DescribeReceipt, cancellation, json =>
+            var body = new DeadLetterOrder(parse.GetValue(by)!, named.Count > 0 ? named : null, parse.GetValue(all))
             {
-                var receipt = ApiJson.Read<ReceiptView>(json);
+                Topic = given.GetValueOrDefault("topic"), Reason = given.GetValueOrDefault("reason"), Module = given.GetValueOrDefault("module"),
+                Station = given.GetValueOrDefault("station"), Since = given.GetValueOrDefault("since"), Until = given.GetValueOrDefault("until"),
+                Limit = limit, WithHandler = parse.GetValue(withHandler),
+            };
+            var error = parse.InvocationConfiguration.Error;
+            return view.ShowAsync(parse, (node, stop) => PostAsync(node, route, body, error, stop), DescribeReceipt, cancellation, receipt =>
+            {
                 foreach (var line in view.AsJson(parse) ? [] : ProblemsOf(receipt)) error.WriteLine(Visible(line));
                 return receipt.Refused.Count == 0 ? CommandRoot.Done : CommandRoot.Failed;
             });
@@ -145,13 +139,14 @@ internal sealed class DeadLetterCommands(CliContext context)
         return command;
     }
 
-    private async Task<JsonNode?> PostAsync(NodeClient node, string path, JsonObject body, TextWriter error, CancellationToken cancellation)
+    private async Task<ReceiptView?> PostAsync(
+        NodeClient node, PostRoute<DeadLetterOrder, ReceiptView> route, DeadLetterOrder body, TextWriter error, CancellationToken cancellation)
     {
-        var response = node.PostAsync(path, body, cancellation);
+        var response = node.PostAsync(route, body, cancellation);
         var progress = ProgressLine.ForStderr(error);
         while (context.IsRedrawn && await Task.WhenAny(response, Task.Delay(ProgressInterval, context.Time, default)).ConfigureAwait(false) != response)
         {
-            var groups = await GroupsAsync(node, [], cancellation).ConfigureAwait(false);
+            var groups = await node.GetAsync(ApiRoutes.DeadLetters.Groups, cancellation).ConfigureAwait(false) ?? [];
             progress.Report(() => $"{groups.Sum(group => group.Calls)} calls are still open.");
         }
 
@@ -161,12 +156,6 @@ internal sealed class DeadLetterCommands(CliContext context)
             await error.WriteLineAsync($"The request has no response. {FailedCallRun.RepeatAdvice}").ConfigureAwait(false);
         return await response.ConfigureAwait(false);
     }
-
-    private static async Task<List<CallGroupView>> GroupsAsync(NodeClient node, IEnumerable<(string, string)> query, CancellationToken cancellation) =>
-        ApiJson.ReadAll<CallGroupView>((await node.GetAsync($"{Root}/groups?{QueryOf(query)}", cancellation).ConfigureAwait(false))?.AsArray());
-
-    private static string QueryOf(IEnumerable<(string Name, string Value)> query) =>
-        string.Join('&', query.Select(pair => $"{pair.Name}={Uri.EscapeDataString(pair.Value)}"));
 
     private static string Ids(IReadOnlyList<string> ids) => string.Join(", ", ids.Take(IdsMax)) + (ids.Count > IdsMax ? $" and {ids.Count - IdsMax} more" : "");
 
@@ -189,63 +178,63 @@ internal sealed class DeadLetterCommands(CliContext context)
         ])) + (groups.Count > GroupsMax ? "\nSmaller groups are not shown. Select them with --module, --station or --since." : "");
 
     /// <summary>Returns the route of one dead letter.</summary>
-    public static string PathOf(string id) => $"{Root}/{Id(id)}";
+    public static GetRoute<DeadLetterDetailsView> RouteOf(string id) => ApiRoutes.DeadLetters.Show.For(Id(id));
 
     private static string Id(string text) =>
         Core.DeadLetterId.TryParse(text, out var id)
         ? id.ToString()
         : throw new BadArgumentsException($"\"{text}\" is not a dead letter id. An id has the form SHARD-NUMBER, such as 3-17.");
 
-    private static string DescribeReceipt(JsonNode receipt)
+    private static string DescribeReceipt(ReceiptView receipt)
     {
-        var done = receipt["done"]!.AsArray();
-        return $"{done.Count} {receipt["state"]}{(done.Count > 0 ? ": " + Ids([.. done.Select(id => id!.ToString())]) : "")}"
-            + (IsTrue(receipt["more"]) ? "\nMore dead letters match. Repeat the command or increase --limit." : "");
+        var done = receipt.Done;
+        return $"{done.Count} {receipt.State}{(done.Count > 0 ? ": " + Ids(done) : "")}"
+            + (receipt.More ? "\nMore dead letters match. Repeat the command or increase --limit." : "");
     }
 
-    private static string Table(JsonArray deadLetters, string state, int limit) => deadLetters.Count == 0
+    private static string Table(List<DeadLetterView> deadLetters, string state, int limit) => deadLetters.Count == 0
         ? state == "all" ? "No dead letters." : $"No {state} dead letters."
         : Render(
             ["id", "written", "?state", "topic…", "?position", "station…", "reason", "detail…"],
             deadLetters.Select(deadLetter => (IReadOnlyList<string>)
             [
-                Text(deadLetter!["id"]), FormatTime(deadLetter["timestamp"]), Text(deadLetter["state"]), Text(deadLetter["topic"]),
-                $"{deadLetter["partition"]}:{deadLetter["offset"]}.{deadLetter["index"]}",
-                Text(deadLetter["station"]), Text(deadLetter["reason"]), $"{deadLetter["detail"]}",
+                Text(deadLetter.Id), FormatTime(deadLetter.Timestamp), Text(deadLetter.State), Text(deadLetter.Topic),
+                $"{deadLetter.Partition}:{deadLetter.Offset}.{deadLetter.Index}",
+                Text(deadLetter.Station), Text(deadLetter.Reason), $"{deadLetter.Detail}",
             ]))
-        + (deadLetters.Count == limit ? $"\nTo list older dead letters, add --after {deadLetters[^1]!["id"]}" : "");
+        + (deadLetters.Count == limit ? $"\nTo list older dead letters, add --after {deadLetters[^1].Id}" : "");
 
-    private static string Describe(JsonNode deadLetter)
+    private static string Describe(DeadLetterDetailsView deadLetter)
     {
         var text = new StringBuilder();
         void Line(string name, string value) => text.Append(CultureInfo.InvariantCulture, $"{name,-10} {value}\n");
-        var changed = deadLetter["changed_by"] is { } by ? $" by {by} at {FormatTime(deadLetter["changed"])}" : "";
-        Line("id", $"{deadLetter["id"]}, {deadLetter["state"]}{changed}");
+        var changed = deadLetter.ChangedBy is { } by ? $" by {by} at {FormatTime(deadLetter.Changed)}" : "";
+        Line("id", $"{deadLetter.Id}, {deadLetter.State}{changed}");
         Line("source",
-            $"{deadLetter["topic"]} partition {deadLetter["partition"]} offset {deadLetter["offset"]} item {deadLetter["index"]} "
-            + $"(incarnation {deadLetter["incarnation"]}), timestamp {FormatTime(deadLetter["record_timestamp"])}");
-        if (deadLetter["station"] is { } station) Line("station", Visible(Text(station)));
-        Line("reason", $"{deadLetter["reason"]}: {Visible(Text(deadLetter["detail"]))}");
-        Line("written", FormatTime(deadLetter["timestamp"]));
-        if (deadLetter["replay_of"] is { } replayed) Line("replay of", $"{replayed}");
-        Line("replay", deadLetter["not_replayable"] is { } why ? $"cannot be replayed: {why}" : "possible");
-        if (deadLetter["module"] is { } module)
+            $"{deadLetter.Topic} partition {deadLetter.Partition} offset {deadLetter.Offset} item {deadLetter.Index} "
+            + $"(incarnation {deadLetter.Incarnation}), timestamp {FormatTime(deadLetter.RecordTimestamp)}");
+        if (deadLetter.Station is { } station) Line("station", Visible(Text(station)));
+        Line("reason", $"{deadLetter.Reason}: {Visible(Text(deadLetter.Detail))}");
+        Line("written", FormatTime(deadLetter.Timestamp));
+        if (deadLetter.ReplayOf is { } replayed) Line("replay of", $"{replayed}");
+        Line("replay", deadLetter.NotReplayable is { } why ? $"cannot be replayed: {why}" : "possible");
+        if (deadLetter.Module is { } module)
         {
-            if (deadLetter["input"] is not JsonObject input) return $"{text}calls      {deadLetter["calls"]}";
-            if (deadLetter["version"] is { } version) Line("version", Visible($"{version}"));
-            if (deadLetter["batch_id"] is { } batch) Line("batch", Visible($"{batch}"));
-            if (deadLetter["causes"] is JsonArray { Count: > 0 } causes) Line("caused by", string.Join(", ", causes));
-            if (deadLetter["snapshot"] is not null) Line("debug", HelpText.AsTyped($"analytics modules try {module} --dead-letter {deadLetter["id"]}"));
-            var title = deadLetter["snapshot"] is null ? "Input, without the result of the failed dependency" : "Input";
+            if (deadLetter.Input is not { } input) return $"{text}calls      {deadLetter.Calls}";
+            if (deadLetter.Version is { } version) Line("version", Visible($"{version}"));
+            if (deadLetter.BatchId is { } batch) Line("batch", Visible($"{batch}"));
+            if (deadLetter.Causes is { Count: > 0 } causes) Line("caused by", string.Join(", ", causes));
+            if (deadLetter.Snapshot is not null) Line("debug", HelpText.AsTyped($"analytics modules try {module} --dead-letter {deadLetter.Id}"));
+            var title = deadLetter.Snapshot is null ? "Input, without the result of the failed dependency" : "Input";
             return $"{text}\n{title}\n{ModuleCommands.Summarize(input)}"
-                + (deadLetter["private_state"] is JsonObject state ? $"\n\nPrivate state\n{ModuleCommands.Summarize(state)}" : "");
+                + (deadLetter.PrivateState is JsonObject state ? $"\n\nPrivate state\n{ModuleCommands.Summarize(state)}" : "");
         }
 
-        var bytes = Convert.FromBase64String(deadLetter["bytes"]!.ToString());
+        var bytes = deadLetter.Bytes.ToArray();
         Line("payload",
-            $"{deadLetter["holds"]}, {deadLetter["length"]} bytes, "
-                + $"crc32c {deadLetter["crc32c"]}"
-                + (bytes.Length < deadLetter["length"]!.GetValue<long>() ? $"; truncated to the first {bytes.Length} bytes" : ""));
+            $"{deadLetter.Holds}, {deadLetter.Length} bytes, "
+                + $"crc32c {deadLetter.Crc32c}"
+                + (bytes.Length < deadLetter.Length ? $"; truncated to the first {bytes.Length} bytes" : ""));
         if (bytes.Length == 0) return text.ToString().TrimEnd();
         text.Append('\n').Append(Visible(Encoding.UTF8.GetString(bytes, 0, Math.Min(bytes.Length, ShownMax)), keepLines: true));
         if (bytes.Length > ShownMax)
@@ -253,7 +242,7 @@ internal sealed class DeadLetterCommands(CliContext context)
         return text.ToString();
     }
 
-    private static string FormatTime(JsonNode? ms) => Number(ms) == 0 ? "-" : Time(ms);
+    private static string FormatTime(long? ms) => ms is null or 0 ? "-" : Time(ms);
 
     /// <summary>The options that select dead letters.</summary>
     private sealed class Filter(string limitDefault)
@@ -281,8 +270,10 @@ internal sealed class DeadLetterCommands(CliContext context)
         }
 
         /// <summary>Returns the specified filters under their API names.</summary>
-        public IReadOnlyList<(string Name, string Value)> Given(ParseResult parse) =>
-            [.. options.Where(option => parse.GetValue(option) is not null).Select(option => (option.Name[2..], parse.GetValue(option)!))];
+        public Dictionary<string, string> Given(ParseResult parse) =>
+            options.Where(option => parse.GetValue(option) is not null).ToDictionary(option => option.Name[2..], option => parse.GetValue(option)!);
+
+        public GetRoute<T> AddTo<T>(GetRoute<T> route, ParseResult parse) => Given(parse).Aggregate(route, (query, one) => query.With(one.Key, one.Value));
 
         public int? Limit(ParseResult parse)
         {

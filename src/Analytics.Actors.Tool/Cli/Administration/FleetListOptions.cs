@@ -49,7 +49,7 @@ internal sealed class FleetListOptions
 
     /// <summary>Returns the query parameters of the fleet's route, or an empty list if none of the options is given.</summary>
     /// <exception cref="BadArgumentsException">A value is out of range.</exception>
-    public List<string> Parameters(ParseResult parse)
+    public List<(string Name, string? Value)> Parameters(ParseResult parse)
     {
         (string Name, string? Value)[] parameters =
         [
@@ -57,8 +57,7 @@ internal sealed class FleetListOptions
             ("state", parse.GetValue(state)), ("uptime_below", Fraction(parse.GetValue(uptimeBelow))), ("min_failed", Count(parse, minFailed)),
             ("sort", parse.GetValue(sort)), ("reverse", parse.GetValue(reverse) ? "true" : null), ("offset", Count(parse, offset)),
         ];
-        return [.. parameters.Where(parameter => parameter.Value is not null)
-            .Select(parameter => $"{parameter.Name}={Uri.EscapeDataString(parameter.Value!)}")];
+        return [.. parameters.Where(parameter => parameter.Value is not null)];
     }
 
     private static string? Count(ParseResult parse, Option<int?> option) => parse.GetValue(option) is < 0 and var negative

@@ -1,10 +1,9 @@
 using System.CommandLine;
-using System.Text.Encodings.Web;
-using System.Text.Json;
+using System.Text;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Node.Http;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Tool.Cli.Topics;
 using Analytics.Actors.Tool.Export;
 using Analytics.Actors.Tool.Terminal;
@@ -15,9 +14,6 @@ namespace Analytics.Actors.Tool.Cli.Administration;
 internal sealed class HistoryCommand(CliContext context)
 {
     private const int ResultCharsMax = 200;
-
-    private static readonly JsonSerializerOptions Readable =
-        new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, MaxDepth = 256 };
 
     private readonly Argument<string> station = new("STATION") { Description = "Station id." };
     private readonly Option<string?> module = new("--module")
@@ -62,52 +58,49 @@ internal sealed class HistoryCommand(CliContext context)
 
     private async Task<int> RunAsync(ParseResult parse, ApiView view, NodeClient node, CancellationToken cancellation)
     {
-        var path = $"/api/v1/station/history?id={Uri.EscapeDataString(parse.GetValue(station)!)}&module={Uri.EscapeDataString(parse.GetValue(module) ?? "")}";
+        var route = ApiRoutes.Stations.History.With("id", parse.GetValue(station)).With("module", parse.GetValue(module));
         var range = default(TimeRange);
         if ((parse.GetValue(times.Since) ?? parse.GetValue(times.Until)) is not null)
         {
             // Only the node knows the pipeline's time zone.
-            if (await node.GetAsync($"{path}&limit=1", cancellation).ConfigureAwait(false) is not { } first) return CommandRoot.Failed;
-            var zone = LocalClock.TryParse((string)first["time_zone"]!, out var named) ? named : LocalClock.Utc;
+            if (await node.GetAsync(route.With("limit", 1), cancellation).ConfigureAwait(false) is not { } first) return CommandRoot.Failed;
+            var zone = LocalClock.TryParse(first.TimeZone, out var named) ? named : LocalClock.Utc;
             range = times.Read(parse, zone, view.Now.ToUnixTimeMilliseconds());
         }
 
-        path += FormattableString.Invariant($"&since={range.SinceMs}&until={range.UntilMs}&limit={JsonResponses.MaxItems}");
-        if (await ReadAsync(node, path, cancellation).ConfigureAwait(false) is not ({ } id, { } results)) return CommandRoot.Failed;
+        route = route.With("since", range.SinceMs).With("until", range.UntilMs).With("limit", ListLimit.Largest);
+        if (await ReadAsync(node, route, cancellation).ConfigureAwait(false) is not ({ } id, { } results)) return CommandRoot.Failed;
         var output = parse.InvocationConfiguration.Output;
         var error = parse.InvocationConfiguration.Error;
         if (IsCsv(parse)) await HistoryCsv.WriteAsync(id, results, parse.GetValue(spreadsheet), output, error).ConfigureAwait(false);
         else if (view.AsJson(parse))
-            await output.WriteLineAsync(JsonSerializer.Serialize(new { station = id, results }, Readable)).ConfigureAwait(false);
+            await output.WriteLineAsync(ApiJson.Write(new { station = id, results })).ConfigureAwait(false);
         else await output.WriteLineAsync(results.Count > 0 ? Table(results) : view.Fit(Empty(id, range))).ConfigureAwait(false);
         return CommandRoot.Done;
     }
 
     // The node returns the newest page first. Nothing is printed until all pages have arrived, so a failure never leaves partial output.
-    private static async Task<(string Station, List<JsonElement> Results)?> ReadAsync(
-        NodeClient node, string path, CancellationToken cancellation)
+    private static async Task<(string Station, List<PastResultView> Results)?> ReadAsync(
+        NodeClient node, GetRoute<HistoryView> route, CancellationToken cancellation)
     {
-        Stack<JsonElement> pages = [];
-        for (var before = ""; before is not null; before = pages.Peek().GetProperty("next").GetString())
+        Stack<HistoryView> pages = [];
+        for (var before = ""; before is not null; before = pages.Peek().Next)
         {
-            if (await node.GetAsync($"{path}&before={Uri.EscapeDataString(before)}", cancellation).ConfigureAwait(false) is not { } page)
-                return null;
-            pages.Push(page.Deserialize<JsonElement>(Readable));
+            if (await node.GetAsync(route.With("before", before), cancellation).ConfigureAwait(false) is not { } page) return null;
+            pages.Push(page);
         }
 
-        return (pages.Peek().GetProperty("station")
-            .GetString()!, [.. pages.SelectMany(page => page.GetProperty("results").EnumerateArray())]);
+        return (pages.Peek().Station, [.. pages.SelectMany(page => page.Results)]);
     }
 
     private static string Empty(string id, TimeRange range) => $"Station \"{Tables.Visible(id)}\" has no stored results"
         + (range.IsLimited ? " in this time range." : ". Check the id with \"analytics stations\".");
 
-    private static string Table(List<JsonElement> results) => Tables.Render(
+    private static string Table(List<PastResultView> results) => Tables.Render(
         ["time", "module", "?>revision", "?version", "result…"],
         results.Select(entry => (IReadOnlyList<string>)
         [
-            RecordTimestamp.Format(entry.GetProperty("time").GetInt64()), entry.GetProperty("module").GetString()!,
-            entry.GetProperty("revision").GetRawText() + (entry.GetProperty("recomputed").GetBoolean() ? " (recomputed)" : ""),
-            entry.GetProperty("version").GetString() ?? "-", Screen.Truncate(entry.GetProperty("result").GetRawText(), ResultCharsMax),
+            RecordTimestamp.Format(entry.Time), entry.Module, $"{entry.Revision}{(entry.Recomputed ? " (recomputed)" : "")}", entry.Version ?? "-",
+            Screen.Truncate(Encoding.UTF8.GetString(entry.Result.Utf8.Span), ResultCharsMax),
         ]));
 }

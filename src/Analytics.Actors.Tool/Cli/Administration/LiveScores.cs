@@ -1,5 +1,5 @@
-using System.Text.Json.Nodes;
 using Analytics.Actors.Engine.Forecasts;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Tool.Evaluation;
 using static Analytics.Actors.Tool.Terminal.Tables;
 
@@ -11,24 +11,18 @@ internal static class LiveScores
     public const string Title = "forecast scores of the current version";
 
     /// <summary>Returns the columns and one row per module that declares a forecast.</summary>
-    public static (string[] Columns, List<IReadOnlyList<string>> Rows) Table(JsonArray modules) => (
+    public static (string[] Columns, List<IReadOnlyList<string>> Rows) Table(IEnumerable<(string Module, ScoresView? Scores)> modules) => (
         ["module…", ">values", ">mae", ">wape", ">bias", ">skill", "best baseline", "?>yesterday mae", "?>zero mae", "?>rmse", "?since"],
-        [.. modules.Where(module => module!["scores"] is JsonObject).Select(module => Row(Text(module!["module"]), module["scores"]!))]);
+        [.. modules.Where(module => module.Scores is not null).Select(module => Row(module.Module, module.Scores!))]);
 
-    private static string[] Row(string module, JsonNode scores) =>
+    private static string[] Row(string module, ScoresView scores) =>
     [
-        module, Count(scores["count"]), EvaluationTables.Number(Value(scores["mae"])), EvaluationTables.Percent(Value(scores["wape"])),
-        EvaluationTables.Number(Value(scores["bias"])), .. SkillCells(scores["best_baseline"]),
-        EvaluationTables.Number(Value(scores["yesterday"]?["mae"])), EvaluationTables.Number(Value(scores["mean_actual"])),
-        EvaluationTables.Number(Value(scores["rmse"])), scores["since"] is { } since ? Time(since) : "-",
+        module, Count(scores.Count), EvaluationTables.Number(scores.Mae), EvaluationTables.Percent(scores.Wape), EvaluationTables.Number(scores.Bias),
+        .. SkillCells(scores.BestBaseline), EvaluationTables.Number(scores.Yesterday.Mae), EvaluationTables.Number(scores.MeanActual),
+        EvaluationTables.Number(scores.Rmse), Time(scores.Since),
     ];
 
-    private static string[] SkillCells(JsonNode? best)
-    {
-        if (best is null) return ["-", "-"];
-        var code = Text(best["name"]);
-        return [EvaluationTables.Skill(Value(best["skill"])), Baseline.All.FirstOrDefault(baseline => baseline.Code == code)?.Name ?? code];
-    }
-
-    private static double? Value(JsonNode? number) => number is null ? null : Number(number);
+    private static string[] SkillCells(BestBaselineView? best) => best is null
+        ? ["-", "-"]
+        : [EvaluationTables.Skill(best.Skill), Baseline.All.FirstOrDefault(baseline => baseline.Code == best.Name)?.Name ?? best.Name];
 }

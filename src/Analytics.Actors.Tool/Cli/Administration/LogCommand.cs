@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text.Json.Nodes;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Tool.Terminal;
 using static Analytics.Actors.Tool.Terminal.Tables;
 
@@ -34,35 +34,31 @@ internal sealed class LogCommand(CliContext context)
         {
             OptionRange.Require(limit.Name, parse.GetValue(limit), LimitMax);
             var most = parse.GetValue(limit) ?? DefaultLimit;
-            List<string> query = [];
+            var route = ApiRoutes.Cluster.Log.With("node", parse.GetValue(node)).With("station", parse.GetValue(station));
             // Ignore case, because log lines show their level in upper case and users copy it from there.
             if (parse.GetValue(level) is { } lowest)
             {
                 if (!levels.Contains(lowest, StringComparer.OrdinalIgnoreCase))
                     throw new BadArgumentsException($"--level {lowest}: The value must be one of {string.Join(", ", levels)}.");
-                query.Add($"level={lowest.ToLowerInvariant()}");
+                route = route.With("level", lowest.ToLowerInvariant());
             }
 
-            if (parse.GetValue(node) is { } name) query.Add($"node={Uri.EscapeDataString(name)}");
-            if (parse.GetValue(station) is { } id) query.Add($"station={Uri.EscapeDataString(id)}");
             var known = new Dictionary<string, long>(StringComparer.Ordinal);
             return view.FollowAsync(parse, async client =>
             {
                 var isFirst = known.Count == 0;
-                var from = isFirst ? $"limit={most}" : $"after={known.Values.Max() - SkewMicroseconds}&limit=10000";
-                if (await client.GetAsync($"/api/v1/log?{string.Join('&', query.Append(from))}", cancellation)
-                    .ConfigureAwait(false) is not JsonArray found)
-                    return false;
+                var page = isFirst ? route.With("limit", most) : route.With("after", known.Values.Max() - SkewMicroseconds).With("limit", ListLimit.Largest);
+                if (await client.GetAsync(page, cancellation).ConfigureAwait(false) is not { } found) return false;
                 if (isFirst && found.Count == 0)
                     await parse.InvocationConfiguration.Error.WriteLineAsync(
                         await ExplainEmptyAsync(client, parse.GetValue(node), cancellation).ConfigureAwait(false)).ConfigureAwait(false);
-                var wanted = found.Where(line => parse.GetValue(node) is not { } one || Text(line!["node"]) == one)
-                    .Where(line => !known.TryGetValue(Text(line!["node"]), out var last) || Number(line["number"]) > last)
-                    .OrderBy(line => Number(line!["number"])).ToList();
+                var wanted = found.Where(line => parse.GetValue(node) is not { } one || line.Node == one)
+                    .Where(line => !known.TryGetValue(line.Node, out var last) || line.Number > last)
+                    .OrderBy(line => line.Number).ToList();
                 foreach (var line in isFirst ? wanted.TakeLast(most) : wanted)
                 {
-                    known[Text(line!["node"])] = (long)Number(line["number"]);
-                    await parse.InvocationConfiguration.Output.WriteLineAsync(view.AsJson(parse) ? Json(line) : view.Fit(Line(line)))
+                    known[line.Node] = line.Number;
+                    await parse.InvocationConfiguration.Output.WriteLineAsync(view.AsJson(parse) ? ApiJson.Write(line) : view.Fit(Line(line)))
                         .ConfigureAwait(false);
                 }
 
@@ -83,22 +79,22 @@ internal sealed class LogCommand(CliContext context)
     private static async Task<string> ExplainEmptyAsync(NodeClient client, string? node, CancellationToken cancellation)
     {
         const string None = "No log lines match yet.";
-        if (node is null || await client.GetAsync("/api/v1/nodes", cancellation)
-            .ConfigureAwait(false) is not JsonArray { Count: > 0 } nodes) return None;
-        var known = nodes.Select(one => Text(one!["node"])).ToList();
-        if (nodes.FirstOrDefault(one => Text(one!["node"]) == node) is { } asked)
-            return Text(asked["state"]) is "running" or "starting"
-                ? None : $"{node} is not running (state: {asked["state"]}). Read its log on its host.";
+        if (node is null || await client.GetAsync(ApiRoutes.Cluster.Nodes, cancellation)
+            .ConfigureAwait(false) is not { Count: > 0 } nodes) return None;
+        var known = nodes.Select(one => one.Node).ToList();
+        if (nodes.FirstOrDefault(one => one.Node == node) is { } asked)
+            return asked.State is "running" or "starting"
+                ? None : $"{node} is not running (state: {asked.State}). Read its log on its host.";
         throw new BadArgumentsException(
             $"Node \"{node}\" was not found. Known nodes: {string.Join(", ", known)}.{NameHint.DidYouMean(node, known)}");
     }
 
-    private static string Line(JsonNode line)
+    private static string Line(LogLineView line)
     {
-        var time = DateTimeOffset.FromUnixTimeMilliseconds((long)Number(line["time"]))
+        var time = DateTimeOffset.FromUnixTimeMilliseconds(line.Time)
             .ToString("yyyy-MM-dd HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
         // A stack trace keeps its line breaks. Control characters are replaced within each line.
-        return $"{time}  {Text(line["level"]),-8}  {Text(line["node"]),-12} "
-            + $" {string.Join("\n    ", Text(line["message"]).ReplaceLineEndings("\n").Split('\n').Select(line => Visible(line)))}";
+        return $"{time}  {line.Level,-8}  {line.Node,-12} "
+            + $" {string.Join("\n    ", Text(line.Message).ReplaceLineEndings("\n").Split('\n').Select(line => Visible(line)))}";
     }
 }

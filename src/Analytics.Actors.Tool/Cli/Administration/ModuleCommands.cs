@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Http.Monitoring;
 using Analytics.Actors.Tool.Authoring;
 using Analytics.Actors.Tool.Cli.Administration.Deploying;
@@ -14,7 +15,6 @@ namespace Analytics.Actors.Tool.Cli.Administration;
 /// <summary>The <c>modules</c> commands, for module authors and operators.</summary>
 internal sealed class ModuleCommands(CliContext context)
 {
-    private const string Root = "/api/v1";
     private const int ShownMax = 140;
     private const int ListMax = 8;
 
@@ -41,7 +41,7 @@ internal sealed class ModuleCommands(CliContext context)
             "list", "List the cluster's modules with their state, code, version, calls, errors and mean call duration.");
         var view = new ApiView(context, command);
         command.SetAction(
-            (parse, cancellation) => view.ShowAsync(parse, (node, stop) => node.GetAsync($"{Root}/modules", stop), Describe, cancellation));
+            (parse, cancellation) => view.ShowAsync(parse, ApiRoutes.Modules.List, Describe, cancellation));
         HelpWithExamples.AddTo(command, """
             Examples:
               analytics modules list --watch
@@ -58,27 +58,28 @@ internal sealed class ModuleCommands(CliContext context)
         return command;
     }
 
-    internal static string Describe(JsonNode modules)
+    internal static string Describe(IReadOnlyList<ModuleView> modules)
     {
-        var lines = modules.AsArray().SelectMany(module => WithHandler(module!)).ToList();
+        var lines = modules.SelectMany(WithHandler).ToList();
         var problems = lines.SelectMany(
-            module => OutagesOf(module).Select(outage => outage.Text).Concat(module["rolled_back"] is { } notice ? [$"{notice}"] : [])
-                .Concat((module["problems"] as JsonArray ?? []).Select(problem => $"{module["module"]} on {problem}"))).ToList();
+            module => OutagesOf(module).Select(outage => outage.Text).Concat(module.RolledBack is { } notice ? [$"{notice}"] : [])
+                .Concat((module.Problems ?? []).Select(problem => $"{module.Module} on {problem}"))).ToList();
         var table = Render(
             ["module", "state", "code…", "?version…", "?>processes", "?>memory", ">calls", ">errors", "?>running", "?>waiting", ">mean"],
             lines.Select(module => (IReadOnlyList<string>)
             [
-                Text(module["module"]), State(module), CodeOf(module),
-                module["versions"] is JsonObject { Count: > 0 } versions
+                Text(module.Module), State(module), CodeOf(module),
+                module.Versions is { Count: > 0 } versions
                     ? string.Join(", ", versions.Select(version => versions.Count == 1 ? version.Key : $"{version.Key} on {version.Value}"))
                     : "-",
-                Text(module["processes"]), Number(module["memory_bytes"]) is > 0 and var bytes ? $"{Count(Math.Round(bytes / (1 << 20)))} MB" : "-",
-                Count(Calls(module).Sum()), Count(Calls(module, "error", "timeout").Sum()),
-                Text(module["calls_running"]),
-                Text(module["calls_waiting"]),
-                Calls(module).Sum() is > 0 and var calls ? CallDuration(Number(Current(module)["call_seconds"]) * 1000 / calls) : "-",
+                Text(module.Processes), module.MemoryBytes is > 0 and var bytes ? $"{Count(Math.Round((double)bytes / (1 << 20)))} MB" : "-",
+                Count(Calls(module)), Count(Calls(module, "error", "timeout")),
+                Text(module.CallsRunning),
+                Text(module.CallsWaiting),
+                Calls(module) is > 0 and var calls ? CallDuration(module.Current.CallSeconds * 1000 / calls) : "-",
             ]));
-        if (LiveScores.Table(modules.AsArray()) is (var columns, [_, ..] rows)) table += $"\n\n{LiveScores.Title}\n{Render(columns, rows)}";
+        if (LiveScores.Table(modules.Select(module => (module.Module, module.Scores))) is (var columns, [_, ..] rows))
+            table += $"\n\n{LiveScores.Title}\n{Render(columns, rows)}";
         return problems.Count == 0 ? table : $"{table}\n\n{string.Join('\n', problems.Select(problem => "- " + Visible(problem)))}";
     }
 
@@ -87,42 +88,45 @@ internal sealed class ModuleCommands(CliContext context)
         ? string.Create(CultureInfo.InvariantCulture, $"{milliseconds * 1000:0} µs")
         : string.Create(CultureInfo.InvariantCulture, $"{milliseconds:0.0} ms");
 
-    private static string CodeOf(JsonNode module)
+    private static string CodeOf(ModuleView module)
     {
-        if (module["code"] is { } code) return code.ToString();
-        if (!IsTrue(module["installed"])) return "-";
-        return IsTrue(module["registered"]) ? "application" : "built-in";
+        if (module.Code is { } code) return code;
+        if (!module.Installed) return "-";
+        return module.Registered ? "application" : "built-in";
     }
 
     // A batch handler has a row of its own, below its module.
-    private static IEnumerable<JsonNode> WithHandler(JsonNode module)
+    private static IEnumerable<ModuleView> WithHandler(ModuleView module)
     {
         yield return module;
-        if (module["handler"]?.DeepClone() is not JsonObject handler) yield break;
-        var problems = handler["problems"] as JsonObject ?? [];
-        handler["module"] = $"{module["module"]}.handler";
-        handler[OutageView.Field] = module[OutageView.Field]?.DeepClone();
-        handler["enabled"] = IsTrue(module["enabled"]);
-        handler["installed"] = problems.Count == 0;
-        handler["registered"] = handler["code"] is null;
-        handler["problems"] = new JsonArray([.. problems.Select(problem => (JsonNode)$"{problem.Key}: {problem.Value}")]);
-        yield return handler;
+        if (module.Handler is not { } handler) yield break;
+        yield return module with
+        {
+            Module = $"{module.Module}.handler",
+            Code = handler.Code,
+            Installed = handler.Problems.Count == 0,
+            Registered = handler.Code is null,
+            Versions = handler.Versions,
+            Processes = handler.Processes,
+            MemoryBytes = handler.MemoryBytes,
+            Current = handler.Current,
+            CallsRunning = handler.CallsRunning,
+            CallsWaiting = handler.CallsWaiting,
+            Problems = [.. handler.Problems.Select(problem => $"{problem.Key}: {problem.Value}")],
+            RolledBack = null,
+        };
     }
 
-    private static string State(JsonNode module) =>
-        !IsTrue(module["enabled"]) ? "disabled"
+    private static string State(ModuleView module) =>
+        !module.Enabled ? "disabled"
         : OutagesOf(module).Any(outage => outage.IsSuspended) ? "SUSPENDED"
-        : module["problems"] is JsonArray { Count: > 0 } ? "NOT RUNNING"
+        : module.Problems is { Count: > 0 } ? "NOT RUNNING"
         : OutagesOf(module).Any() ? "FAILING" : "running";
 
-    private static IEnumerable<OutageView> OutagesOf(JsonNode module) => OutageView.In(module).Where(outage => outage.Module == $"{module["module"]}");
+    private static IEnumerable<OutageView> OutagesOf(ModuleView module) => (module.Outages ?? []).Where(outage => outage.Module == module.Module);
 
-    // A node of release 0.8 has only the totals of all versions.
-    private static JsonNode Current(JsonNode module) => module["current"] ?? module;
-
-    private static IEnumerable<double> Calls(JsonNode module, params string[] outcomes) =>
-        (Current(module)["calls"] as JsonObject ?? []).Where(outcome => outcomes.Length == 0 || outcomes.Contains(outcome.Key))
-            .Select(outcome => Number(outcome.Value));
+    private static long Calls(ModuleView module, params string[] outcomes) =>
+        module.Current.Calls.Where(outcome => outcomes.Length == 0 || outcomes.Contains(outcome.Key)).Sum(outcome => outcome.Value);
 
     // Windows are long, so a long list is reduced to its last entry, which is the newest.
     internal static string Summarize(JsonObject fields, string more = "; use --json to see all") => string.Join('\n', fields.Select(field =>
@@ -142,10 +146,8 @@ internal sealed class ModuleCommands(CliContext context)
                 "Reload a module's code and batch handler on every node. A node that cannot load them keeps the previous code.") { name, by };
         var view = new ApiView(context, command, isWatched: false, ApiView.LoadTimeout);
         command.SetAction((parse, cancellation) => view.ShowAsync(
-            parse, (node, stop) =>
-            node.PostAsync(
-                $"{Root}/modules/reload", new JsonObject { ["module"] = parse.GetValue(name), ["by"] = parse.GetValue(by) }, stop),
-            DescribeReload, cancellation, response => HasReloadedAlike(response["nodes"]!.AsArray()) ? CommandRoot.Done : CommandRoot.Failed));
+            parse, (node, stop) => node.PostAsync(ApiRoutes.Modules.Reload, new ModuleOrder(parse.GetValue(name)!, parse.GetValue(by)!), stop),
+            DescribeReload, cancellation, response => HasReloadedAlike(response.Nodes) ? CommandRoot.Done : CommandRoot.Failed));
         return command;
     }
 
@@ -160,28 +162,28 @@ internal sealed class ModuleCommands(CliContext context)
         var view = new ApiView(context, command, isWatched: false, ApiView.LoadTimeout);
         command.SetAction((parse, cancellation) => view.ShowAsync(
             parse,
-            (node, stop) => node.PostAsync($"{Root}/modules/skip", new JsonObject { ["module"] = parse.GetValue(name), ["by"] = parse.GetValue(by) }, stop),
+            (node, stop) => node.PostAsync(ApiRoutes.Modules.Skip, new ModuleOrder(parse.GetValue(name)!, parse.GetValue(by)!), stop),
             DescribeSkip, cancellation,
-            response => response["nodes"]!.AsArray().All(node => node!["problem"] is null) ? CommandRoot.Done : CommandRoot.Failed));
+            response => response.Nodes.All(node => node.Problem is null) ? CommandRoot.Done : CommandRoot.Failed));
         return command;
     }
 
-    private static string DescribeSkip(JsonNode response) => string.Join('\n', response["nodes"]!.AsArray()
-        .Select(node => Visible($"{node!["node"]}: {node["problem"]?.ToString() ?? (IsTrue(node["was_suspended"]) ? "skipped" : "was not suspended")}"))
+    private static string DescribeSkip(ModuleOrderedView response) => string.Join('\n', response.Nodes
+        .Select(node => Visible($"{node.Node}: {node.Problem ?? (node.WasSuspended == true ? "skipped" : "was not suspended")}"))
         .Append("Failed calls now become dead letters, until a call succeeds or the code changes. To see them, run: analytics dead-letters list"));
 
-    private static bool HasReloadedAlike(JsonArray nodes) => nodes.All(node => node!["problem"] is null) && NodesByVersion(nodes).Count <= 1;
+    private static bool HasReloadedAlike(IReadOnlyList<NodeOutcomeView> nodes) => nodes.All(node => node.Problem is null) && NodesByVersion(nodes).Count <= 1;
 
-    private static ILookup<string, string> NodesByVersion(JsonArray nodes) =>
-        nodes.Where(node => node!["version"] is not null).ToLookup(node => $"{node!["version"]}", node => $"{node!["node"]}");
+    private static ILookup<string, string> NodesByVersion(IReadOnlyList<NodeOutcomeView> nodes) =>
+        nodes.Where(node => node.Version is not null).ToLookup(node => node.Version!, node => node.Node);
 
-    private static string DescribeReload(JsonNode response)
+    private static string DescribeReload(ModuleOrderedView response)
     {
-        var nodes = response["nodes"]!.AsArray();
-        var lines = nodes.Select(node => $"{node!["node"]}: {(node["problem"] is { } problem ? $"kept the previous code: {problem}" : "reloaded")}");
-        if (nodes.Any(node => IsTrue(node!["deployed"])))
+        var nodes = response.Nodes;
+        var lines = nodes.Select(node => $"{node.Node}: {(node.Problem is { } problem ? $"kept the previous code: {problem}" : "reloaded")}");
+        if (nodes.Any(node => node.Deployed == true))
             lines = lines.Append("The code is deployed, so a reload only restarts it. To use changed files, run: analytics modules deploy");
-        if (NodesByVersion(nodes) is { Count: > 1 } versions) lines = lines.Append(NodeHealth.DescribeVersions($"{response["module"]}", versions));
+        if (NodesByVersion(nodes) is { Count: > 1 } versions) lines = lines.Append(NodeHealth.DescribeVersions(response.Module, versions));
         return string.Join('\n', lines.Select(line => Visible(line)));
     }
 

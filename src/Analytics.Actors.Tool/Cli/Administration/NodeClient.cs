@@ -12,6 +12,7 @@ using System.Text.Json.Nodes;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Http;
 using Analytics.Actors.Node.Http.Access;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Http.Peers;
 
 namespace Analytics.Actors.Tool.Cli.Administration;
@@ -106,9 +107,6 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
         }
     }
 
-    // A station's records may be deeply nested.
-    private static readonly JsonDocumentOptions Deep = new() { MaxDepth = 256 };
-
     private string reportedUnreachable = "";
     private bool hasResponded;
     private readonly long createdAt = Stopwatch.GetTimestamp();
@@ -122,27 +120,37 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
     /// <summary>True if the node has refused the last request, which has therefore changed nothing.</summary>
     public bool WasRefused => (int?)Status is >= 400 and < 500;
 
-    public Task<JsonNode?> GetAsync(string path, CancellationToken cancellation) => SendAsync(() => http.GetAsync(path, cancellation), cancellation);
+    public Task<T?> GetAsync<T>(GetRoute<T> route, CancellationToken cancellation)
+        where T : class => SendAsync(() => http.GetAsync(route.Target, cancellation), ReadAsync<T>, cancellation);
 
-    public async Task<JsonNode?> PostAsync(string path, JsonObject body, CancellationToken cancellation)
+    public async Task<T?> PostAsync<TBody, T>(PostRoute<TBody, T> route, TBody body, CancellationToken cancellation)
+        where TBody : ApiRequest
+        where T : class
     {
-        using var content = new StringContent(body.ToJsonString(), Encoding.UTF8, new MediaTypeHeaderValue("application/json"));
+        using var content = new StringContent(ApiJson.Write(body), Encoding.UTF8, new MediaTypeHeaderValue("application/json"));
         // A node closes the connection after it has refused a body for its size, and a client that is still sending would not get the reason.
-        using var request = new HttpRequestMessage(HttpMethod.Post, path) { Content = content };
+        using var request = new HttpRequestMessage(HttpMethod.Post, route.Target) { Content = content };
         request.Headers.ExpectContinue = content.Headers.ContentLength > NodeServer.RequestBytesMax;
-        return await SendAsync(() => http.SendAsync(request, cancellation), cancellation).ConfigureAwait(false);
+        return await SendAsync(() => http.SendAsync(request, cancellation), ReadAsync<T>, cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Copies a large response to a stream, and returns an empty object. The timeout applies only until the response begins.</summary>
-    public Task<JsonNode?> DownloadAsync(string path, Stream target, CancellationToken cancellation) =>
-        SendAsync(() => http.GetAsync(path, HttpCompletionOption.ResponseHeadersRead, cancellation), cancellation, target);
+    /// <summary>Copies a large response to a stream, and returns that stream. The timeout applies only until the response begins.</summary>
+    public Task<Stream?> DownloadAsync(GetRoute<Stream> route, Stream target, CancellationToken cancellation) => SendAsync(
+        () => http.GetAsync(route.Target, HttpCompletionOption.ResponseHeadersRead, cancellation),
+        async (content, stop) =>
+        {
+            await content.CopyToAsync(target, stop).ConfigureAwait(false);
+            return target;
+        },
+        cancellation);
 
     /// <summary>Posts a large body. The node can refuse the request before the body is sent.</summary>
     /// <param name="ended">Runs before any failure is reported.</param>
-    public Task<JsonNode?> UploadAsync(string path, HttpContent content, Action ended, CancellationToken cancellation) => SendAsync(
+    public Task<T?> UploadAsync<T>(PostRoute<Stream, T> route, HttpContent content, Action ended, CancellationToken cancellation)
+        where T : class => SendAsync(
         async () =>
         {
-            using var request = new HttpRequestMessage(HttpMethod.Post, path) { Content = content, Headers = { ExpectContinue = true } };
+            using var request = new HttpRequestMessage(HttpMethod.Post, route.Target) { Content = content, Headers = { ExpectContinue = true } };
             try
             {
                 return await http.SendAsync(request, cancellation).ConfigureAwait(false);
@@ -152,24 +160,21 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
                 ended();
             }
         },
-        cancellation);
+        ReadAsync<T>, cancellation);
+
+    private static async Task<T> ReadAsync<T>(HttpContent content, CancellationToken cancellation) =>
+        ApiJson.Read<T>(await content.ReadAsStringAsync(cancellation).ConfigureAwait(false));
 
     /// <summary>Returns null if the node rejected the request or did not respond. The reason has then been written to standard error.</summary>
-    private async Task<JsonNode?> SendAsync(Func<Task<HttpResponseMessage>> request, CancellationToken cancellation, Stream? target = null)
+    private async Task<T?> SendAsync<T>(
+        Func<Task<HttpResponseMessage>> request, Func<HttpContent, CancellationToken, Task<T>> read, CancellationToken cancellation)
+        where T : class
     {
         HttpStatusCode? status = null;
         try
         {
             using var response = await request().ConfigureAwait(false);
             (hasResponded, status) = (true, response.StatusCode);
-            if (target is not null && response.IsSuccessStatusCode)
-            {
-                await response.Content.CopyToAsync(target, cancellation).ConfigureAwait(false);
-                return new JsonObject();
-            }
-
-            var text = await response.Content.ReadAsStringAsync(cancellation).ConfigureAwait(false);
-            var body = JsonNode.Parse(text, documentOptions: Deep);
             // A command may send two requests for one view. The same warning is printed only once, until all nodes respond again.
             var nowSilent = response.Headers.TryGetValues(ClusterRoutes.UnreachableHeader, out var silent)
                 ? string.Join(", ", silent.SelectMany(nodes => nodes.Split(',')))
@@ -177,8 +182,10 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
             if (nowSilent.Length > 0 && nowSilent != reportedUnreachable)
                 await ReportAsync($"No response from {nowSilent}. The affected data comes from the database or is missing.").ConfigureAwait(false);
             reportedUnreachable = nowSilent;
-            if (response.IsSuccessStatusCode && body is not null) return body;
-            var why = body is JsonObject failure ? failure["error"]?.ToString() ?? text : text;
+            if (response.IsSuccessStatusCode) return await read(response.Content, cancellation).ConfigureAwait(false);
+            var text = await response.Content.ReadAsStringAsync(cancellation).ConfigureAwait(false);
+            var body = JsonNode.Parse(text);
+            var why = body is JsonObject ? ApiJson.Read<ErrorView>(text).Error ?? text : text;
             // A command that fails silently would look like a command that has no output.
             if (string.IsNullOrWhiteSpace(why) || body is null)
                 why = $"The node at {http.BaseAddress} returned HTTP {(int)response.StatusCode} without a reason. Retry, or try another node with --address.";

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Http.Contract;
 using static Analytics.Actors.Tool.Terminal.Tables;
 
 namespace Analytics.Actors.Tool.Cli.Administration;
@@ -10,7 +10,6 @@ namespace Analytics.Actors.Tool.Cli.Administration;
 /// <summary>The <c>positions show</c> and <c>positions set</c> commands.</summary>
 internal sealed class PositionCommands(CliContext context)
 {
-    private const string Path = "/api/v1/positions";
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(60);
 
     private const string RewindWarning =
@@ -25,12 +24,12 @@ internal sealed class PositionCommands(CliContext context)
         var command = new Command("show",
             "Show the read offsets and gaps of source topics and shard logs. For a partition that no node reads, show the stored offset.");
         var view = new ApiView(context, command, isWatched: false, RequestTimeout);
-        command.SetAction((parse, cancellation) => view.ShowAsync(parse, (node, stop) => node.GetAsync($"{Path}?limit=10000", stop), lines => Render(
+        command.SetAction((parse, cancellation) => view.ShowAsync(parse, ApiRoutes.Sources.Positions.With("limit", ListLimit.Largest), lines => Render(
             ["topic…", ">partition", ">next", "?>end", ">lag", "?>incarnation", "state"],
-            ((JsonArray)lines).Select(line => (IReadOnlyList<string>)
+            lines.Select(line => (IReadOnlyList<string>)
             [
-                Text(line!["topic"]), Text(line["partition"]), Text(line["next"]), Text(line["end"]), Text(line["lag"]),
-                Text(line["incarnation"]), State(line),
+                Text(line.Topic), Text(line.Partition), Text(line.Next), Text(line.End), Text(line.Lag),
+                Text(line.Incarnation), State(line),
             ])), cancellation));
         return command;
     }
@@ -57,12 +56,12 @@ internal sealed class PositionCommands(CliContext context)
             if (!isOne && parse.GetValue(partition) != "all")
                 throw new BadArgumentsException($"--partition {parse.GetValue(partition)}: The value must be a number or \"all\".");
             if (place.Kind != StartKind.Latest) parse.InvocationConfiguration.Error.WriteLine(RewindWarning);
-            var body = new JsonObject { ["topic"] = parse.GetValue(topic), ["to"] = parse.GetValue(to), ["by"] = parse.GetValue(by) };
-            body["partition"] = isOne ? number : "all";
+            var choice = isOne ? new PartitionChoice(number) : new PartitionChoice("all");
+            var body = new PositionOrder(parse.GetValue(topic)!, choice, parse.GetValue(to)!, parse.GetValue(by));
             return view.ShowAsync(
-                parse, (node, stop) => node.PostAsync(Path, body, stop), lines => string.Join('\n', ((JsonArray)lines).Select(line =>
-                $"{line!["topic"]}[{line["partition"]}] resumes at offset {line["next"]}{(line["from"] is { } from ? $" instead of {from}" : "")} "
-                    + $"(incarnation {line["incarnation"]}).")), cancellation);
+                parse, (node, stop) => node.PostAsync(ApiRoutes.Sources.SetPosition, body, stop), lines => string.Join('\n', lines.Select(line =>
+                $"{line.Topic}[{line.Partition}] resumes at offset {line.Next}{(line.From is { } from ? $" instead of {from}" : "")} "
+                    + $"(incarnation {line.Incarnation}).")), cancellation);
         });
         HelpWithExamples.AddTo(command, """
             The nodes that read the topic seek to the new offsets within seconds. The change is recorded with the operator name and the time.
@@ -76,11 +75,13 @@ internal sealed class PositionCommands(CliContext context)
         return command;
     }
 
-    private static string State(JsonNode line)
+    private static string State(PositionView line)
     {
-        var gap = line["gap"] is { } found ? $"{Time(found["at"])}: {found["from"] ?? "?"} to {found["to"] ?? "?"}, {found["reason"]}" : "";
-        if (line["stopped"] is { } stopped) return $"STOPPED: {stopped}";
-        if (IsTrue(line["wanted"])) return $"reset pending: {gap}";
-        return gap.Length > 0 ? $"gap {gap}" : IsTrue(line["here"]) ? $"read by {line["node"]}" : "stored offset";
+        var gap = line.Gap is { } found ? $"{Time(found.At)}: {Offset(found.From)} to {Offset(found.To)}, {found.Reason}" : "";
+        if (line.Stopped is { } stopped) return $"STOPPED: {stopped}";
+        if (line.Wanted) return $"reset pending: {gap}";
+        return gap.Length > 0 ? $"gap {gap}" : line.Here ? $"read by {line.Node}" : "stored offset";
+
+        static string Offset(long? offset) => offset is null ? "?" : $"{offset}";
     }
 }

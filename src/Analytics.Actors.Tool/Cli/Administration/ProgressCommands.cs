@@ -1,7 +1,5 @@
 using System.CommandLine;
-using System.Text.Json.Nodes;
-using Analytics.Actors.Node.Http;
-using Analytics.Actors.Node.Http.Monitoring;
+using Analytics.Actors.Node.Http.Contract;
 using static Analytics.Actors.Tool.Terminal.Tables;
 
 namespace Analytics.Actors.Tool.Cli.Administration;
@@ -9,13 +7,11 @@ namespace Analytics.Actors.Tool.Cli.Administration;
 /// <summary>The <c>shards</c>, <c>batches</c> and <c>sources</c> commands, which show processing progress.</summary>
 internal sealed class ProgressCommands(CliContext context)
 {
-    private const string Root = "/api/v1";
-
     public Command Shards()
     {
         var command = new Command("shards", "List all shards with their owner, phase, stations, lag and pending work.");
         var view = new ApiView(context, command);
-        command.SetAction((parse, cancellation) => view.ShowAsync(parse, GetShardsAsync, ShardTable, cancellation));
+        command.SetAction((parse, cancellation) => view.ShowAsync(parse, ApiRoutes.Cluster.Shards, ShardTable, cancellation));
         HelpWithExamples.AddTo(command, """
             Examples:
               analytics shards
@@ -44,10 +40,10 @@ internal sealed class ProgressCommands(CliContext context)
             var name = parse.GetValue(module);
             var isOpenOnly = parse.GetValue(open);
             bool IsWanted(BatchView batch) => (name is null || batch.BelongsTo(name)) && !(isOpenOnly && batch.IsClosed);
-            var path = $"{Root}/batches?limit={(name is null && !isOpenOnly ? most : 10_000)}";
-            return view.ShowAsync(parse, async (node, stop) => await node.GetAsync(path, stop).ConfigureAwait(false) is JsonArray found
-                ? new JsonArray([.. found.Where(line => IsWanted(ApiJson.Read<BatchView>(line))).Take(most).Select(line => line!.DeepClone())])
-                : null, batches => BatchTable(batches, view.Now), cancellation);
+            var route = ApiRoutes.Modules.Batches.With("limit", name is null && !isOpenOnly ? most : ListLimit.Largest);
+            return view.ShowAsync(
+                parse, async (node, stop) => (await node.GetAsync(route, stop).ConfigureAwait(false))?.Where(IsWanted).Take(most).ToList(),
+                batches => BatchTable(batches, view.Now), cancellation);
         });
         HelpWithExamples.AddTo(command, """
             Examples:
@@ -62,8 +58,7 @@ internal sealed class ProgressCommands(CliContext context)
         var command = new Command(
             "sources", "List all source partitions with their node, position, end offset, lag, last record and rate.");
         var view = new ApiView(context, command);
-        command.SetAction((parse, cancellation) => view.ShowAsync(
-            parse, (node, stop) => node.GetAsync($"{Root}/sources", stop), sources => SourceTable(sources, view.Now), cancellation));
+        command.SetAction((parse, cancellation) => view.ShowAsync(parse, ApiRoutes.Sources.List, sources => SourceTable(sources, view.Now), cancellation));
         HelpWithExamples.AddTo(command, """
             Examples:
               analytics sources --watch
@@ -76,20 +71,20 @@ internal sealed class ProgressCommands(CliContext context)
         return command;
     }
 
-    private static string ShardTable(JsonNode response) => Render(
+    private static string ShardTable(List<ShardView> shards) => Render(
         [">shard", "node…", "phase", "?>epoch", ">stations", "?>in memory", ">lag", ">waiting", ">calls", "?>batches", "?>outbox", "?>checkpoint", "state"],
-        ApiJson.ReadAll<ShardView>(response.AsArray()).Select(shard => (IReadOnlyList<string>)
+        shards.Select(shard => (IReadOnlyList<string>)
         [
             Text(shard.Shard), Text(shard.Node), Text(shard.Phase), Text(shard.Epoch), Count(shard.Stations), Count(shard.StationsInMemory),
             Count(shard.Lag), Count(shard.WaitingRecords), Count(shard.RunningCalls), Count(shard.Batches), Count(shard.Outbox),
             Text(shard.Checkpoint), StateOf(shard),
         ]));
 
-    private static string BatchTable(JsonNode response, DateTimeOffset now) => response.AsArray().Count == 0 ? "No batches." : Render(
+    private static string BatchTable(List<BatchView> batches, DateTimeOffset now) => batches.Count == 0 ? "No batches." : Render(
         ["batch", "module…", "?node…", "?>shard", "state", ">outcomes", ">expected", ">age", ">deadline", "?>revision", "waiting for…"],
-        ApiJson.ReadAll<BatchView>(response.AsArray()).Select(batch => (IReadOnlyList<string>)
+        batches.Select(batch => (IReadOnlyList<string>)
         [
-            Text(batch.BatchId), Text(batch.Module), Text(batch.Node), Text(batch.Shard), batch.StateText, Text(batch.Reported), Text(batch.Expected),
+            Text(batch.BatchId), Text(batch.Module), Text(batch.Node), Text(batch.Shard), batch.StateText, Text(batch.Answered), Text(batch.Expected),
             Ago(batch.Opened, now), Until(batch.Deadline, now), Text(batch.Revision), WaitingFor(batch),
         ]));
 
@@ -99,9 +94,8 @@ internal sealed class ProgressCommands(CliContext context)
         return batch.Reason is null ? stations : stations.Length == 0 ? Text(batch.Reason) : $"{Text(batch.Reason)}: {stations}";
     }
 
-    private static string SourceTable(JsonNode response, DateTimeOffset now)
+    private static string SourceTable(List<SourceView> sources, DateTimeOffset now)
     {
-        var sources = ApiJson.ReadAll<SourceView>(response.AsArray());
         return Render(
             ["topic…", ">partition", "node…", ">position", "?>end", ">lag", "?last record", ">age", ">records/s", "state"],
             sources.Select(source => (IReadOnlyList<string>)
@@ -130,17 +124,5 @@ internal sealed class ProgressCommands(CliContext context)
     private static string AgeOf(long? ms, DateTimeOffset now) => ms >= 0 && ms <= now.ToUnixTimeMilliseconds() ? Ago(ms, now) : "-";
 
     // For a node that does not respond, the database supplies its last known values.
-    private static string Staleness(NodeItem item) => !item.Stale ? "" : item.AgeSeconds is { } age ? $"as of {Span(age)} ago" : "from the database";
-
-    // Also lists the shards that no node reports.
-    private static async Task<JsonNode?> GetShardsAsync(NodeClient node, CancellationToken cancellation)
-    {
-        if (await node.GetAsync($"{Root}/shards", cancellation).ConfigureAwait(false) is not JsonArray shards
-            || await node.GetAsync($"{Root}/cluster", cancellation).ConfigureAwait(false) is not JsonObject cluster) return null;
-        var unreported = Enumerable.Range(0, (int)Number(cluster["shard_count"])).Except(shards.Select(NumberOf));
-        foreach (var shard in unreported) shards.Add(new JsonObject { ["shard"] = shard, ["node"] = null, ["phase"] = "no owner" });
-        return new JsonArray([.. shards.OrderBy(NumberOf).Select(line => line!.DeepClone())]);
-
-        static int NumberOf(JsonNode? shard) => (int)Number(shard?["shard"]);
-    }
+    private static string Staleness(StoredRecord item) => !item.Stale ? "" : item.AgeSeconds is { } age ? $"as of {Span(age)} ago" : "from the database";
 }

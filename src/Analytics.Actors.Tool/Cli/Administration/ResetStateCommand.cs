@@ -1,5 +1,5 @@
 using System.CommandLine;
-using System.Text.Json.Nodes;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Tool.Reporting;
 using static Analytics.Actors.Tool.Terminal.Tables;
 
@@ -20,10 +20,10 @@ internal static class ResetStateCommand
             var (module, id) = (parse.GetValue(name), parse.GetValue(station));
             var question = $"This permanently deletes the private state of module {module} for {(id is null ? "all stations" : $"station {id}")}.";
             await view.ConfirmAsync(parse, parse.GetValue(yes), Visible(question), cancellation).ConfigureAwait(false);
-            var body = new JsonObject { ["module"] = module, ["station"] = id, ["by"] = parse.GetValue(by) };
+            var body = new ModuleOrder(module!, parse.GetValue(by)!, id);
             return await view.ShowAsync(
-                parse, (node, stop) => node.PostAsync("/api/v1/modules/reset-state", body, stop), Describe, cancellation,
-                response => IsTrue(response["complete"]) ? CommandRoot.Done : CommandRoot.Failed).ConfigureAwait(false);
+                parse, (node, stop) => node.PostAsync(ApiRoutes.Modules.ResetState, body, stop), Describe, cancellation,
+                response => response.Complete == true ? CommandRoot.Done : CommandRoot.Failed).ConfigureAwait(false);
         });
         HelpWithExamples.AddTo(command, """
             Examples:
@@ -36,14 +36,14 @@ internal static class ResetStateCommand
         return command;
     }
 
-    private static string Describe(JsonNode response)
+    private static string Describe(ModuleOrderedView response)
     {
-        var nodes = response["nodes"]!.AsArray();
-        var stations = (long)nodes.Sum(node => Number(node!["stations"]));
-        var done = $"Reset the private state of {response["module"]} for {ReportFormat.Count(stations, "station")}.";
-        if (IsTrue(response["complete"]))
+        var nodes = response.Nodes;
+        var stations = nodes.Sum(node => node.Stations ?? 0);
+        var done = $"Reset the private state of {response.Module} for {ReportFormat.Count(stations, "station")}.";
+        if (response.Complete == true)
             return stations == 0 ? done : $"{done}\nFailed calls keep their copy of the old state. Recompute and discard them instead of a replay.";
-        var problems = nodes.Where(node => node!["problem"] is not null).Select(node => Visible($"{node!["node"]}: {node["problem"]}"))
+        var problems = nodes.Where(node => node.Problem is not null).Select(node => Visible($"{node.Node}: {node.Problem}"))
             .DefaultIfEmpty("A shard has no owner. Repeat the command after the failover.");
         return string.Join('\n', stations == 0 ? problems : problems.Prepend($"{done} The reset is incomplete."));
     }

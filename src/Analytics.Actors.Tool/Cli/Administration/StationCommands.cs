@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Tool.Terminal;
 using static Analytics.Actors.Tool.Terminal.Tables;
 
@@ -11,8 +12,6 @@ namespace Analytics.Actors.Tool.Cli.Administration;
 /// <summary>The <c>stations</c> and <c>station ID [why|pause|resume|forget]</c> commands.</summary>
 internal sealed class StationCommands(CliContext context)
 {
-    private const string Root = "/api/v1";
-
     // The maximum number of series printed per window. A grid has one series per gun.
     private const int SeriesMax = 6;
 
@@ -41,14 +40,12 @@ internal sealed class StationCommands(CliContext context)
             if (ofFleet.Count > 0 && (parse.GetValue(stale) || parse.GetValue(after) is not null))
                 throw new BadArgumentsException(
                     "--stale and --after cannot be combined with the options for states, uptime and failed attempts. Use --sort and --offset instead.");
-            List<string> query = [$"limit={most}", .. ofFleet];
-            if (parse.GetValue(prefix) is { } begins) query.Add("prefix=" + Uri.EscapeDataString(begins));
-            if (parse.GetValue(shard) is { } one) query.Add($"shard={one.ToString(CultureInfo.InvariantCulture)}");
-            if (parse.GetValue(after) is { } last) query.Add("after=" + Uri.EscapeDataString(last));
-            var route = ofFleet.Count > 0 ? "fleet" : parse.GetValue(stale) ? "stale-stations" : "stations";
-            Func<JsonNode, string> show = ofFleet.Count > 0 ? FleetText.List : response => List(response, view.Now);
+            GetRoute<T> Page<T>(GetRoute<T> route) => ofFleet.Aggregate(route, (query, one) => query.With(one.Name, one.Value))
+                .With("limit", most).With("prefix", parse.GetValue(prefix)).With("shard", parse.GetValue(shard)).With("after", parse.GetValue(after));
+            if (ofFleet.Count > 0) return view.ShowAsync(parse, Page(ApiRoutes.Stations.Fleet), FleetText.List, cancellation);
+            if (!parse.GetValue(stale)) return view.ShowAsync(parse, Page(ApiRoutes.Stations.List), page => List(page, view.Now), cancellation);
             return view.ShowAsync(
-                parse, (node, stop) => node.GetAsync($"{Root}/{route}?{string.Join('&', query)}", stop), show, cancellation);
+                parse, Page(ApiRoutes.Stations.Stale), lines => lines.Count == 0 ? "No stations found." : Table(lines, null, view.Now), cancellation);
         });
         HelpWithExamples.AddTo(command, """
             Examples:
@@ -87,20 +84,18 @@ internal sealed class StationCommands(CliContext context)
             var station = parse.GetValue(id)!;
             if (parse.GetValue(action) is not { } what)
                 return await view.ShowAsync(
-                    parse, (node, stop) => node.GetAsync($"{Root}/station?id={Uri.EscapeDataString(station)}", stop),
-                    response => Describe(response, view.Now), cancellation).ConfigureAwait(false);
+                    parse, ApiRoutes.Stations.Show.With("id", station), response => Describe(response, view.Now), cancellation).ConfigureAwait(false);
             if (what == "why")
                 return await view.ShowAsync(
-                    parse, (node, stop) => node.GetAsync($"{Root}/station/why?id={Uri.EscapeDataString(station)}", stop),
-                    response => Explain(response, view.Now), cancellation).ConfigureAwait(false);
+                    parse, ApiRoutes.Stations.Why.With("id", station), response => Explain(response, view.Now), cancellation).ConfigureAwait(false);
             if (what == "forget")
                 await view.ConfirmAsync(
                     parse, parse.GetValue(yes), $"All state of station \"{Visible(station)}\" will be deleted.", cancellation)
                     .ConfigureAwait(false);
+            var route = what switch { "pause" => ApiRoutes.Stations.Pause, "resume" => ApiRoutes.Stations.Resume, _ => ApiRoutes.Stations.Forget };
             return await view.ShowAsync(
-                parse, (node, stop) =>
-                    node.PostAsync($"{Root}/station/{what}", new JsonObject { ["id"] = station, ["by"] = parse.GetValue(by) }, stop),
-                response => $"Station \"{Visible(station)}\" (shard {response["shard"]} on {response["node"]}) {DescribeEffect(what, response)}",
+                parse, (node, stop) => node.PostAsync(route, new StationOrder(station, parse.GetValue(by)!), stop),
+                response => $"Station \"{Visible(station)}\" (shard {response.Shard} on {response.Node}) {DescribeEffect(what, response)}",
                 cancellation).ConfigureAwait(false);
         });
         HelpWithExamples.AddTo(command, """
@@ -120,39 +115,37 @@ internal sealed class StationCommands(CliContext context)
         return command;
     }
 
-    internal static string Explain(JsonNode response, DateTimeOffset now)
+    internal static string Explain(WhyView response, DateTimeOffset now)
     {
-        List<string> text = [Visible(Text(response["summary"]))];
-        foreach (var findings in (response["findings"] as JsonArray ?? []).GroupBy(
-            finding => Text(finding!["severity"]) == "info" ? "Notes:" : "Problems:"))
+        List<string> text = [Visible(Text(response.Summary))];
+        foreach (var findings in response.Findings.GroupBy(finding => finding.Severity == "info" ? "Notes:" : "Problems:"))
         {
             text.AddRange(["", findings.Key]);
             foreach (var finding in findings)
             {
-                text.Add($"- {Visible(Text(finding!["what"]))}");
-                foreach (var more in (string[])["detail", "next"])
-                    if (finding[more]?.ToString() is { Length: > 0 } line) text.Add($"  {Visible(line)}");
+                text.Add($"- {Visible(Text(finding.What))}");
+                foreach (var line in new[] { finding.Detail, finding.Next }.Where(line => line.Length > 0)) text.Add($"  {Visible(line)}");
             }
         }
 
-        var topics = (response["topics"] as JsonArray ?? []).ToLookup(topic => Text(topic!["state"]) != "nothing");
+        var topics = response.Topics.ToLookup(topic => topic.State != "nothing");
         if (topics[true].Any()) text.AddRange(["", Render(
             ["topic…", "latest record", ">received", ">latest entry"],
             topics[true].Select(topic => (IReadOnlyList<string>)
-                [Text(topic!["topic"]), Label(topic["state"]), Since(topic["came"]), Since(topic["newest"])]))]);
-        if (topics[false].Any()) text.Add($"No data: {string.Join(", ", topics[false].Select(topic => Text(topic!["topic"])))}");
-        var modules = response["modules"] as JsonArray ?? [];
+                [Text(topic.Topic), Label(topic.State), Since(topic.Came), Since(topic.Newest)]))]);
+        if (topics[false].Any()) text.Add($"No data: {string.Join(", ", topics[false].Select(topic => Text(topic.Topic)))}");
+        var modules = response.Modules;
         if (modules.Count > 0) text.AddRange(["", Render(
             ["module", "state", ">when", "detail"],
             modules.Select(module =>
-                (IReadOnlyList<string>)[Text(module!["module"]), Label(module["state"]), Since(module["time"]), Text(module["why"])]))]);
+                (IReadOnlyList<string>)[Text(module.Module), Label(module.State), Since(module.Time), Text(module.Why)]))]);
         return string.Join('\n', text);
 
-        string Since(JsonNode? time) => time is null ? "-" : Ago(time, now) + " ago";
+        string Since(long? time) => time is null ? "-" : Ago(time, now) + " ago";
     }
 
     // The API's values for topic states, module states and outcomes, in the manual's terms.
-    private static string Label(JsonNode? state) => Text(state) switch
+    private static string Label(string state) => state switch
     {
         "held" => "accepted",
         "dead-letter" => "dead letter",
@@ -168,133 +161,121 @@ internal sealed class StationCommands(CliContext context)
         var other => other,
     };
 
-    private static string List(JsonNode response, DateTimeOffset now)
+    private static string List(StationsView page, DateTimeOffset now)
     {
-        var lines = response as JsonArray ?? response["stations"] as JsonArray ?? [];
-        List<string> text = [];
-        if (response is JsonObject all)
-            text.Add($"{Count(all["station_count"])} {(Number(all["station_count"]) == 1 ? "station" : "stations")}"
-                + (lines.Count == 0 && Number(all["station_count"]) > 0 ? " in total, none listed for these options" : ""));
-        else if (lines.Count == 0) text.Add("No stations found.");
-        var fleet = (response as JsonObject)?["fleet"];
-        if (fleet is not null) text.AddRange(FleetText.Summary(fleet));
-        if (lines.Count > 0)
-        {
-            IReadOnlyList<string> columns = fleet is null
-                ? ["station", "node…", ">shard", "?latest record", ">age", "?>topics", ">pending", "state"]
-                : ["station", .. FleetText.Columns, "?node…", "?>shard", "?latest record", "?>age", "?>topics", "?>pending", "state"];
-            text.Add(Render(
-                columns,
-                lines.Select(line => (IReadOnlyList<string>)
-                [
-                    Text(line!["station"]), .. fleet is null ? [] : FleetText.Cells(line["reliability"], fleet),
-                    Text(line["node"]), Text(line["shard"]), Time(line["newest"]), Ago(line["newest"], now), Text(line["topics"]),
-                    Text(line["calls_owed"]),
-                    IsTrue(line["paused"]) ? "PAUSED" : Location(line),
-                ])));
-        }
-
-        if ((response as JsonObject)?["next"] is { } next) text.Add($"Next page: --after {Visible(Text(next))}");
+        var unlisted = page is { Stations.Count: 0, StationCount: > 0 } ? " in total, none listed for these options" : "";
+        List<string> text = [$"{Count(page.StationCount)} {(page.StationCount == 1 ? "station" : "stations")}{unlisted}"];
+        if (page.Fleet is not null) text.AddRange(FleetText.Summary(page.Fleet));
+        if (page.Stations.Count > 0) text.Add(Table(page.Stations, page.Fleet, now));
+        if (page.Next is { } next) text.Add($"Next page: --after {Visible(next)}");
         return string.Join('\n', text);
     }
 
-    private static string DescribeEffect(string action, JsonNode response) => action switch
+    private static string Table(IReadOnlyList<StationLineView> lines, FleetView? fleet, DateTimeOffset now) => Render(
+        fleet is null
+            ? ["station", "node…", ">shard", "?latest record", ">age", "?>topics", ">pending", "state"]
+            : ["station", .. FleetText.Columns, "?node…", "?>shard", "?latest record", "?>age", "?>topics", "?>pending", "state"],
+        lines.Select(line => (IReadOnlyList<string>)
+        [
+            Text(line.Station), .. fleet is null ? [] : FleetText.Cells(line.Reliability, fleet.Time),
+            Text(line.Node), Text(line.Shard), Time(line.Newest), Ago(line.Newest, now), Text(line.Topics), Text(line.CallsOwed),
+            line.Paused ? "PAUSED" : line.DeadLetters > 0 ? $"only dead letters ({line.DeadLetters})" : Location(line.Stale, line.InMemory),
+        ]));
+
+    private static string DescribeEffect(string action, StationOrderedView response) => action switch
     {
         "pause" => "is paused. Its windows are still updated, but module calls are skipped.",
         "resume" => "was resumed. Its next record triggers module calls again.",
-        _ when IsTrue(response["history_deleted"]) => "was deleted with its history. Its next record re-creates it.",
+        _ when response.HistoryDeleted => "was deleted with its history. Its next record re-creates it.",
         _ => "was deleted. Its next record re-creates it.",
     };
 
-    private static string Location(JsonNode? station) =>
-        station!["dead_letters"] is { } count ? $"only dead letters ({count})"
-        : IsTrue(station["stale"]) ? "from the last checkpoint" : IsTrue(station["in_memory"]) ? "in memory" : "in the database";
+    private static string Location(bool isStale, bool isInMemory) => isStale ? "from the last checkpoint" : isInMemory ? "in memory" : "in the database";
 
-    private static string Dependencies(JsonArray modules) => modules.Count == 0 ? "-" : string.Join(", ", modules.Select(needed =>
-        $"{needed!["module"]} ({(IsTrue(needed["available"]) ? $"{Span(Number(needed["age_seconds"]))} old" : "missing")})"));
+    private static string Dependencies(IReadOnlyList<DependencyView> modules) => modules.Count == 0 ? "-" : string.Join(", ", modules.Select(needed =>
+        $"{needed.Module} ({(needed.Available ? $"{Span(needed.AgeSeconds ?? 0)} old" : "missing")})"));
 
-    private static string Describe(JsonNode station, DateTimeOffset now)
+    private static string Describe(StationView station, DateTimeOffset now)
     {
         List<string> text =
         [
-            $"station   {Visible(Text(station["station"]))}{(IsTrue(station["paused"]) ? "   PAUSED" : "")}",
-            $"shard     {Text(station["shard"])} on {Text(station["node"])}, epoch {Text(station["epoch"])}, {Location(station)}",
-            $"record    {(station["newest"] is { } newest ? $"latest at {Time(newest)}, {Ago(newest, now)} ago (event time)" : "none")}; "
-                + $"shard lag {Count(station["lag"])}",
-            $"calls     {Text(station["calls_owed"])} pending",
+            $"station   {Visible(Text(station.Station))}{(station.Paused ? "   PAUSED" : "")}",
+            $"shard     {Text(station.Shard)} on {Text(station.Node)}, epoch {Text(station.Epoch)}, {Location(station.Stale, station.InMemory)}",
+            $"record    {(station.Newest is { } newest ? $"latest at {Time(newest)}, {Ago(newest, now)} ago (event time)" : "none")}; "
+                + $"shard lag {Count(station.Lag)}",
+            $"calls     {Text(station.CallsOwed)} pending",
         ];
-        if (station["reliability"] is { } reliability)
+        if (station.Reliability is { } reliability)
             text.AddRange(FleetText.Station(reliability).SelectMany(section => (string[])["", section.Title, Indented(section.Table)]));
         text.AddRange(["", "windows"]);
-        var windows = station["windows"] as JsonObject ?? [];
+        var windows = station.Windows;
         if (windows.Count == 0) text.Add("  none");
         foreach (var (topic, window) in windows)
         {
-            var age = window!["age_seconds"] is { } seconds ? $"{Span(Number(seconds))} old" : "-";
-            text.Add($"  {topic}  {(IsTrue(window["empty"]) ? "empty" : $"{age}, {Bytes(window["bytes"])}")}"
-                + (window["first_period_end"] is { } end ? $"; no input until the first period ends at {Time(end)}" : "")
-                + (window["failed"] is { } failed ? $"  FAILED: {Visible(Text(failed))}" : ""));
-            text.AddRange(FormatFields(window["input"] as JsonObject ?? []));
+            var age = window.AgeSeconds is { } seconds ? $"{Span(seconds)} old" : "-";
+            text.Add($"  {topic}  {(window.Empty ? "empty" : $"{age}, {Bytes(window.Bytes)}")}"
+                + (window.FirstPeriodEnd is { } end ? $"; no input until the first period ends at {Time(end)}" : "")
+                + (window.Failed is { } failed ? $"  FAILED: {Visible(Text(failed))}" : ""));
+            text.AddRange(FormatFields(window.Input ?? []));
         }
 
-        var modules = station["modules"] as JsonArray ?? [];
+        var modules = station.Modules;
         if (modules.Count > 0) text.AddRange(["", "modules (current input)", Indented(Render(
             ["module…", "ready", ">available", "missing…", "failed…", "depends on…"],
             modules.Select(module => (IReadOnlyList<string>)
             [
-                Text(module!["module"]), IsTrue(module["ready"]) ? "yes" : "no",
-                Number(module["availability_ratio"]).ToString("0%", CultureInfo.InvariantCulture),
-                Names(module["missing_topics"]), Names(module["failed_topics"]),
-                Dependencies(module["depends_on"] as JsonArray ?? []),
+                Text(module.Module), module.Ready ? "yes" : "no",
+                module.AvailabilityRatio.ToString("0%", CultureInfo.InvariantCulture),
+                Names(module.MissingTopics), Names(module.FailedTopics),
+                Dependencies(module.DependsOn),
             ]), TableWidth))]);
-        var stateful = modules.Where(module => Number(module!["state_bytes"]) > 0).ToList();
+        var stateful = modules.Where(module => module.StateBytes > 0).ToList();
         if (stateful.Count > 0)
             text.AddRange(
-                ["", "private state", .. stateful.Select(module => $"  {Text(module!["module"])}  {Bytes(module["state_bytes"])}")]);
-        if (LiveScores.Table(modules) is (var columns, [_, ..] rows))
+                ["", "private state", .. stateful.Select(module => $"  {Text(module.Module)}  {Bytes(module.StateBytes)}")]);
+        if (LiveScores.Table(modules.Select(module => (module.Module, module.Scores))) is (var columns, [_, ..] rows))
             text.AddRange(["", LiveScores.Title, Indented(Render(columns, rows, TableWidth))]);
-        var calls = station["calls"] as JsonArray ?? [];
+        var calls = station.Calls;
         if (calls.Count > 0) text.AddRange(["", "pending calls", Indented(Render(
             ["module…", "state", ">attempts", "input captured", "due", "batches…"],
             calls.Select(call => (IReadOnlyList<string>)
             [
-                Text(call!["module"]), Text(call["state"]), Text(call["attempts"]),
-                call["captured"] is { } taken ? Ago(taken, now) + " ago" : "-",
-                Until(call["due"], now), Names(call["batches"]),
+                Text(call.Module), Text(call.State), Text(call.Attempts),
+                call.Captured is { } taken ? Ago(taken, now) + " ago" : "-",
+                Until(call.Due, now), Names(call.Batches),
             ]), TableWidth))]);
-        var timers = station["timers"] as JsonArray ?? [];
+        var timers = station.Timers ?? [];
         if (timers.Count > 0) text.AddRange(["", "timers", Indented(Render(
             ["module…", "name…", "time", "due"],
-            timers.Select(timer => (IReadOnlyList<string>)[Text(timer!["module"]), Text(timer["name"]), Time(timer["due"]!), Until(timer["due"], now)]),
+            timers.Select(timer => (IReadOnlyList<string>)[Text(timer.Module), Text(timer.Name), Time(timer.Due), Until(timer.Due, now)]),
             TableWidth))]);
-        var outcomes = station["answers"] as JsonArray ?? [];
-        text.AddRange(LastCalls([.. outcomes.Select(outcome => (JsonObject)outcome!)]));
+        var outcomes = station.Answers;
+        text.AddRange(LastCalls(outcomes));
         if (outcomes.Count > 0) text.AddRange(["", "recent outcomes", Indented(Render(
             ["completed", "module…", "outcome", "?>attempt", "?batch…", "reason"],
             outcomes.Select(outcome =>
-                (IReadOnlyList<string>)[Ago(outcome!["time"], now) + " ago", Text(outcome["module"]), Label(outcome["outcome"]), Text(outcome["attempt"]),
-                    Text(outcome["batch_id"]), Text(outcome["reason"])]), TableWidth))]);
+                (IReadOnlyList<string>)[Ago(outcome.Time, now) + " ago", Text(outcome.Module), Label(outcome.Outcome), Text(outcome.Attempt),
+                    Text(outcome.BatchId), Text(outcome.Reason)]), TableWidth))]);
         return string.Join('\n', text);
     }
 
     // Lists the module calls of the latest record that has a batch, in execution order.
-    private static IEnumerable<string> LastCalls(IReadOnlyList<JsonObject> outcomes)
+    private static IEnumerable<string> LastCalls(IReadOnlyList<AnswerView> outcomes)
     {
-        if (outcomes.Select(outcome => outcome["batch_id"])
-            .FirstOrDefault(batch => batch is not null)?.GetValue<string>() is not { } record) return [];
+        if (outcomes.Select(outcome => outcome.BatchId).FirstOrDefault(batch => batch is not null) is not { } record) return [];
         // The newest outcome comes first, and two calls may start in the same millisecond.
-        var plan = outcomes.Where(outcome => Text(outcome["batch_id"]) == record).Reverse()
-            .OrderBy(outcome => Number(outcome["began"] ?? outcome["time"]))
+        var plan = outcomes.Where(outcome => outcome.BatchId == record).Reverse()
+            .OrderBy(outcome => outcome.Began ?? outcome.Time)
             .ToList();
-        var first = Number(plan[0]["began"] ?? plan[0]["time"]);
+        var first = plan[0].Began ?? plan[0].Time;
         static string Milliseconds(double ms) => ms < 1 ? "<1 ms" : ms.ToString("0 ms", CultureInfo.InvariantCulture);
         return ["", $"modules called for {Visible(record)}", Indented(Render(
             ["module…", "after…", ">start offset", ">duration", "outcome", "missing topics…"],
             plan.Select(outcome => (IReadOnlyList<string>)
             [
-                Text(outcome["module"]), Names(outcome["after"]), outcome["began"] is { } began ? Milliseconds(Number(began) - first) : "-",
-                outcome["took_us"] is { } us ? ModuleCommands.CallDuration(Number(us) / 1_000) : "-",
-                Label(outcome["outcome"]), Names(outcome["without"]),
+                Text(outcome.Module), Names(outcome.After), outcome.Began is { } began ? Milliseconds(began - first) : "-",
+                outcome.TookUs is { } us ? ModuleCommands.CallDuration(us / 1_000.0) : "-",
+                Label(outcome.Outcome), Names(outcome.Without),
             ]), TableWidth))];
     }
 
@@ -349,7 +330,7 @@ internal sealed class StationCommands(CliContext context)
         return text.Length > 60 ? text[..57] + "..." : text;
     }
 
-    private static string Names(JsonNode? list) => list is JsonArray { Count: > 0 } names ? string.Join(", ", names.Select(Text)) : "-";
+    private static string Names(IReadOnlyList<string> names) => Text(string.Join(", ", names));
 
     // The indentation takes two columns.
     private static int? TableWidth => Screen.Width - 2;

@@ -1,4 +1,5 @@
 using Analytics.Actors.Engine.Progress;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Http.Monitoring;
 using Analytics.Actors.Tool.Terminal;
 

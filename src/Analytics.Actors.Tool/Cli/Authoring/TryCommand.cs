@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.CommandLine;
-using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
@@ -11,6 +10,7 @@ using Analytics.Actors.Engine.Replays;
 using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Configuration.PipelineTables;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Http.Stations;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Tool.Authoring;
@@ -214,12 +214,11 @@ internal sealed class TryCommand
             {
                 try
                 {
-                    var response = await node.GetAsync(
-                        $"/api/v1/station?id={Uri.EscapeDataString(id)}&module={Uri.EscapeDataString(wanted)}", cancellation)
-                        .ConfigureAwait(false);
-                    if (response?["input"] is JsonObject fields)
+                    var route = ApiRoutes.Stations.Show.With("id", id).With("module", wanted);
+                    var response = await node.GetAsync(route, cancellation).ConfigureAwait(false);
+                    if (response?.Input is { } fields)
                         given = ReceivedInput.AsTriggered(
-                            ReceivedInput.Of(fields, configured, state: response["state"]), configured.Modules[wanted], configured);
+                            ReceivedInput.Of(fields, configured, state: response.State), configured.Modules[wanted], configured);
                     return given is null ? CommandRoot.Failed : CommandRoot.Done;
                 }
                 catch (BadArgumentsException refused)
@@ -266,17 +265,17 @@ internal sealed class TryCommand
     // Returns null if the request has failed, which the client has reported.
     private async Task<(string Module, KeptCallState Call, string Station)?> ReadFailedCallAsync(ParseResult parse, string id, CancellationToken cancellation)
     {
-        JsonNode? view = null;
+        DeadLetterDetailsView? view = null;
         await apiView.WithNodeAsync(parse, async node =>
         {
-            view = await node.GetAsync(DeadLetterCommands.PathOf(id), cancellation).ConfigureAwait(false);
+            view = await node.GetAsync(DeadLetterCommands.RouteOf(id), cancellation).ConfigureAwait(false);
             return CommandRoot.Done;
         }).ConfigureAwait(false);
         if (view is null) return null;
-        if (view["module"] is null) throw new BadArgumentsException($"Dead letter {id} has no input of a module call. Its reason is {view["reason"]}.");
-        if (view["snapshot"] is not { } snapshot)
-            throw new BadArgumentsException($"Dead letter {id} has no complete input. {Visible($"{view["not_replayable"]}")}");
-        return ($"{view["module"]}", KeptCallState.Parser.ParseFrom(Convert.FromBase64String($"{snapshot}")), $"{view["station"]}");
+        if (view.Module is null) throw new BadArgumentsException($"Dead letter {id} has no input of a module call. Its reason is {view.Reason}.");
+        if (view.Snapshot is not { } snapshot)
+            throw new BadArgumentsException($"Dead letter {id} has no complete input. {Visible(view.NotReplayable ?? "")}");
+        return (view.Module, KeptCallState.Parser.ParseFrom(snapshot), view.Station ?? "");
     }
 
     private static string RecordsExample(PipelineConfiguration pipeline, string? declaration, string module, string id)

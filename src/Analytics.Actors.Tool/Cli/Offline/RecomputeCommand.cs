@@ -1,10 +1,10 @@
 using System.CommandLine;
 using System.Text;
-using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Modules.Code.Archives;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Tool.Cli.Administration.Deploying;
 using Analytics.Actors.Tool.Cli.Topics;
 using Analytics.Actors.Tool.Offline;
@@ -151,13 +151,12 @@ internal sealed class RecomputeCommand
     private static async Task<Dictionary<string, string>> DeployedVersionsAsync(KafkaTarget target, bool isRequired, CancellationToken cancellation)
     {
         if (target.Node is not { } node || (!isRequired
-            && (long?)(await KafkaTargetOptions.AskAsync(node, "deployment", cancellation).ConfigureAwait(false))?["deployed_version"] is not > 0))
+            && await KafkaTargetOptions.AskAsync(node, ApiRoutes.Modules.Deployment, cancellation).ConfigureAwait(false) is not { DeployedVersion: > 0 }))
             return [];
-        var modules = await KafkaTargetOptions.AskAsync(node, "modules", cancellation).ConfigureAwait(false) as JsonArray
+        var modules = await KafkaTargetOptions.AskAsync(node, ApiRoutes.Modules.List, cancellation).ConfigureAwait(false)
             ?? (isRequired ? throw new IOException($"Cannot get the module versions from the node at {node.BaseAddress}. Try again.") : []);
-        return modules.SelectMany(line => new[] { (Name: $"{line!["module"]}", Line: line), (Name: $"{line["module"]}.handler", Line: line["handler"]) })
-            .Where(code => code.Line?["versions"] is JsonObject { Count: > 0 })
-            .ToDictionary(code => code.Name, code => code.Line!["versions"]!.AsObject().First().Key);
+        return modules.SelectMany(line => new[] { (Name: line.Module, line.Versions), (Name: $"{line.Module}.handler", line.Handler?.Versions) })
+            .Where(code => code.Versions is { Count: > 0 }).ToDictionary(code => code.Name, code => code.Versions!.Keys.First());
     }
 
     // A custom payload has no field for the revision, so consumers could not tell a past result from a current one.

@@ -2,12 +2,12 @@ using System.CommandLine;
 using System.CommandLine.Completions;
 using System.Text;
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using Analytics.Actors.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Tool.Cli.Administration;
 using Analytics.Actors.Tool.Topics;
 
@@ -88,24 +88,24 @@ internal sealed class KafkaTargetOptions
         var isChosen = named is not null || reading.IsChosen
             || settings.Any(setting => setting.StartsWith("kafka.bootstrapServers=", StringComparison.OrdinalIgnoreCase));
         var http = NodeClient.Connect(parse, NodeLimit);
-        var cluster = await AskAsync(http, "cluster?scope=node", cancellation).ConfigureAwait(false);
+        var cluster = await AskAsync(http, ApiRoutes.Cluster.Show.ForNode(), cancellation).ConfigureAwait(false);
         if (cluster is null && parse.GetResult(address) is { Implicit: false })
             throw new BadArgumentsException(
                 $"No node responds at {parse.GetValue(address)}, or authentication failed. Check --address and --token.");
-        var servers = isChosen ? options.Kafka.BootstrapServers : cluster?["kafka"]?.ToString() ?? options.Kafka.BootstrapServers;
+        var servers = isChosen ? options.Kafka.BootstrapServers : cluster?.Kafka ?? options.Kafka.BootstrapServers;
         // A local node that belongs to another cluster is ignored.
-        var isOurs = cluster?["kafka"]?.ToString() is { } its && its.Split(',').Intersect(servers.Split(',')).Any();
+        var isOurs = cluster?.Kafka is { } its && its.Split(',').Intersect(servers.Split(',')).Any();
         var kafka = options.ToKafkaClientOptions() with { BootstrapServers = servers, ClientId = client };
         var from = cluster is not null && !isChosen ? $"the node at {http.BaseAddress}" : named is null ? reading.File : null;
         await RequireAsync(kafka, from, CliInvocation.Timeout(parse, BrokerLimit), cancellation).ConfigureAwait(false);
         var deployed = isOurs && parse.GetValue(pipeline) is null
             ? await RequirePipelineAsync(http, cancellation).ConfigureAwait(false) : null;
         var configured = deployed?.Pipeline ?? InputFiles.Pipeline(options.Pipeline);
-        var group = isOurs ? cluster!["group"]!.ToString() : options.Group;
+        var group = isOurs ? cluster!.Group : options.Group;
         if (!isOurs) http.Dispose();
         return new KafkaTarget(kafka, configured, group, isOurs ? http : null)
         {
-            Code = options.Code, PipelineVersion = deployed?.Version ?? 0, StoreId = isOurs ? cluster!["store_id"]?.ToString() : null,
+            Code = options.Code, PipelineVersion = deployed?.Version ?? 0, StoreId = isOurs ? cluster!.StoreId : null,
             LookupTimeout = CliInvocation.Timeout(parse, KafkaTarget.DefaultLookupTimeout),
         };
     }
@@ -118,7 +118,7 @@ internal sealed class KafkaTargetOptions
         try
         {
             using var http = NodeClient.Connect(NodeClient.DefaultAddress, CompletionLimit);
-            var deployed = PipelineOf(AskAsync(http, "config", CancellationToken.None).GetAwaiter().GetResult());
+            var deployed = PipelineOf(AskAsync(http, ApiRoutes.Configuration.Show, CancellationToken.None).GetAwaiter().GetResult());
             return [.. namesOf(deployed?.Pipeline ?? InputFiles.Pipeline(null)).Select(name => new CompletionItem(name))];
         }
         catch (BadArgumentsException)
@@ -133,7 +133,7 @@ internal sealed class KafkaTargetOptions
     {
         try
         {
-            return PipelineOf(JsonNode.Parse(await http.GetStringAsync("/api/v1/config", cancellation).ConfigureAwait(false)));
+            return PipelineOf(await http.ReadAsync(ApiRoutes.Configuration.Show, cancellation).ConfigureAwait(false));
         }
         catch (Exception refused) when (refused is HttpRequestException { StatusCode: not null } or JsonException)
         {
@@ -149,18 +149,19 @@ internal sealed class KafkaTargetOptions
         }
     }
 
-    private static (PipelineConfiguration Pipeline, long Version)? PipelineOf(JsonNode? shown) =>
-        shown?["text"]?.ToString() is { } text
+    private static (PipelineConfiguration Pipeline, long Version)? PipelineOf(ConfigurationView? shown) =>
+        shown?.Text is { } text
         && ChargingPipeline.Read(Encoding.UTF8.GetBytes(text), "the node's pipeline").Configuration is { } deployed
-        ? (deployed, (long?)shown["version"] ?? 0)
+        ? (deployed, shown.Version)
         : null;
 
     /// <summary>Returns the response of a node's API, or null if no node responds or the request fails.</summary>
-    public static async Task<JsonNode?> AskAsync(HttpClient http, string what, CancellationToken cancellation)
+    public static async Task<T?> AskAsync<T>(HttpClient http, GetRoute<T> route, CancellationToken cancellation)
+        where T : class
     {
         try
         {
-            return JsonNode.Parse(await http.GetStringAsync($"/api/v1/{what}", cancellation).ConfigureAwait(false));
+            return await http.ReadAsync(route, cancellation).ConfigureAwait(false);
         }
         catch (Exception away) when (away is HttpRequestException or JsonException
             || (away is OperationCanceledException && !cancellation.IsCancellationRequested))

@@ -8,6 +8,7 @@ using Analytics.Actors.Engine.Checkpoints;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Tool.Cli.Administration;
 using Analytics.Actors.Tool.Terminal;
@@ -157,11 +158,10 @@ internal sealed class ResultsCommand
         KafkaTarget target, string module, string? only, int most, CancellationToken cancellation)
     {
         if (target.Node is not { } node
-            || await KafkaTargetOptions.AskAsync(node, "modules", cancellation).ConfigureAwait(false) is not JsonArray all)
+            || await KafkaTargetOptions.AskAsync(node, ApiRoutes.Modules.List, cancellation).ConfigureAwait(false) is not { } all)
             return [];
-        return (all.FirstOrDefault(line => Text(line!["module"]) == module)?["failing"] as JsonArray ?? [])
-            .Select(call => ((long)Number(call!["time"]), Text(call["station"]), Text(call["reason"])))
-            .Where(call => only is null || call.Item2 == only).Take(most);
+        return all.Where(line => line.Module == module).SelectMany(line => line.Failing).Where(call => only is null || call.Station == only)
+            .Take(most).Select(call => (call.Time, call.Station, call.Reason));
     }
 
     private static string ExplainEmptyRange(

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Runtime.ExceptionServices;
 using System.Text;
-using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Binary;
@@ -9,8 +8,7 @@ using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Engine.Outputs;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Node.Http;
-using Analytics.Actors.Node.Http.Monitoring;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tool.Demo.Fleet;
 using Analytics.Actors.Tool.Terminal;
@@ -298,9 +296,8 @@ internal sealed class SendSession : IDisposable
         if (target.Node is null || target.Pipeline.FindKafkaTopic(topic) is null) return;
         for (var attempt = 0; attempt < 30; attempt++)
         {
-            if (await KafkaTargetOptions.AskAsync(target.Node, "sources", cancellation)
-                .ConfigureAwait(false) is JsonArray sources
-                && ApiJson.ReadAll<SourceView>(sources).Exists(source => source.Topic == topic)) return;
+            var sources = await KafkaTargetOptions.AskAsync(target.Node, ApiRoutes.Sources.List, cancellation).ConfigureAwait(false);
+            if (sources?.Exists(source => source.Topic == topic) == true) return;
             await Task.Delay(TimeSpan.FromSeconds(1), cancellation).ConfigureAwait(false);
         }
 

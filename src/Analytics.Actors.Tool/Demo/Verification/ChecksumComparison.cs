@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
-using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
+using Analytics.Actors.Node.Http.Contract;
 
 namespace Analytics.Actors.Tool.Demo.Verification;
 
@@ -16,9 +16,8 @@ internal readonly record struct AppliedChecksum(int Shard, string Topic, int Par
         new(shard.Value, source.Topic, source.Partition, count, hash);
 
     /// <summary>Creates a checksum from an entry of <c>/api/v1/marks</c>.</summary>
-    public static AppliedChecksum Of(JsonNode entry) => new(
-        (int)entry["shard"]!, (string)entry["topic"]!, (int)entry["partition"]!, (long)entry["applied_count"]!,
-        ulong.Parse((string)entry["applied_hash"]!, NumberStyles.HexNumber, CultureInfo.InvariantCulture));
+    public static AppliedChecksum Of(MarkView mark) =>
+        new(mark.Shard, mark.Topic, mark.Partition, mark.AppliedCount, ulong.Parse(mark.AppliedHash, NumberStyles.HexNumber, CultureInfo.InvariantCulture));
 }
 
 /// <summary>Identifies a checksum by shard and source partition.</summary>

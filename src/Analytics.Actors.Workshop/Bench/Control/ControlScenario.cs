@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Workshop.Bench.Arrivals;
 using Analytics.Actors.Workshop.Bench.History;
 using Analytics.Actors.Workshop.Bench.Nodes;
@@ -150,7 +151,7 @@ internal sealed class ControlScenario : IBenchScenario
         return (node.Process.ProcessorSeconds() - before) / duration.TotalSeconds;
 
         Task AwaitCallsAsync(int calls) => BenchWait.UntilAsync(Invariant($"{calls} calls"), async () =>
-            ((long?)(await node.RequestAsync("api/v1/modules", null, cancellation).ConfigureAwait(false))[0]!["calls"]!["nothing"] ?? 0) >= calls,
+            (await node.GetAsync(ApiRoutes.Modules.List, cancellation).ConfigureAwait(false))[0].Calls["nothing"] >= calls,
                 cancellation);
     }
 

@@ -1,8 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Node.Http;
-using Analytics.Actors.Node.Http.Monitoring;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Workshop.Bench.Nodes;
 
 namespace Analytics.Actors.Workshop.Bench.Live;
@@ -58,7 +57,7 @@ internal sealed class NodeCluster(NodeFiles files, JsonObject store, string? pro
 
     private static async Task<int> CountShardsAsync(DefaultNode node, CancellationToken cancellation)
     {
-        var shards = await node.RequestAsync("api/v1/shards?scope=node", body: null, cancellation).ConfigureAwait(false);
-        return ApiJson.ReadAll<ShardView>(shards.AsArray()).Count(shard => shard.IsRunning);
+        var shards = await node.GetAsync(ApiRoutes.Cluster.Shards.ForNode(), cancellation).ConfigureAwait(false);
+        return shards.Count(shard => shard.IsRunning);
     }
 }

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Workshop.Bench.Nodes;
@@ -44,21 +45,15 @@ internal sealed partial class DefaultNode : IAsyncDisposable
     /// <summary>Returns the node's counters, and its CPU time without that of its Python workers.</summary>
     public async Task<(long Records, long Uploads, long Commits, double ProcessorSeconds)> CountAsync(CancellationToken cancellation)
     {
-        process!.ThrowIfExited();
-        var text = await http.GetStringAsync(new Uri("api/v1/counters?scope=node", UriKind.Relative), cancellation).ConfigureAwait(false);
-        var counters = JsonNode.Parse(text)!;
-        long Sum(string name) => counters[name]!.AsObject().Sum(count => (long)count.Value!);
-        return (Sum("records_fetched"), Sum("uploads"), (long)counters["checkpoints"]!, process.ProcessorSeconds());
+        var counters = await GetAsync(ApiRoutes.Modules.Counters.ForNode(), cancellation).ConfigureAwait(false);
+        return (counters.RecordsFetched.Values.Sum(), counters.Uploads.Values.Sum(), counters.Checkpoints, process!.ProcessorSeconds());
     }
 
-    /// <summary>Sends a request to the node's API: a POST if there is a body, and otherwise a GET.</summary>
-    public async Task<JsonNode> RequestAsync(string path, JsonObject? body, CancellationToken cancellation)
+    /// <summary>Queries the node's API.</summary>
+    public Task<T> GetAsync<T>(GetRoute<T> route, CancellationToken cancellation)
     {
         process!.ThrowIfExited();
-        using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Post, new Uri(path, UriKind.Relative));
-        if (body is not null) request.Content = new StringContent(body.ToJsonString(), System.Text.Encoding.UTF8, "application/json");
-        using var response = await http.SendAsync(request, cancellation).ConfigureAwait(false);
-        return JsonNode.Parse(await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync(cancellation).ConfigureAwait(false))!;
+        return http.ReadAsync(route, cancellation);
     }
 
     public Task<string> MetricsAsync(CancellationToken cancellation)

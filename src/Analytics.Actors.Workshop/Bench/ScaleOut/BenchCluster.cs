@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Node.Http.Monitoring;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Tool.Demo.Verification;
 
 namespace Analytics.Actors.Workshop.Bench.ScaleOut;
@@ -55,10 +55,12 @@ internal sealed class BenchCluster : IAsyncDisposable
     public Task RestartAsync(CancellationToken cancellation) => Task.WhenAll(nodes.Select(node => node.RestartAsync(cancellation)));
 
     /// <summary>Waits until the nodes have applied this many records since their start.</summary>
-    public Task AwaitAppliedAsync(long records, CancellationToken cancellation) => AwaitCountAsync("parts_applied", records, cancellation);
+    public Task AwaitAppliedAsync(long records, CancellationToken cancellation) =>
+        AwaitCountAsync("parts_applied", counters => counters.PartsApplied, records, cancellation);
 
     /// <summary>Waits until the nodes have sent this many uploads since their start.</summary>
-    public Task AwaitUploadsAsync(long uploads, CancellationToken cancellation) => AwaitCountAsync("uploads", uploads, cancellation);
+    public Task AwaitUploadsAsync(long uploads, CancellationToken cancellation) =>
+        AwaitCountAsync("uploads", counters => counters.Uploads, uploads, cancellation);
 
     /// <summary>Returns the number of group commits of all executors since their start.</summary>
     public async Task<long> CountCommitsAsync(CancellationToken cancellation) =>
@@ -79,9 +81,8 @@ internal sealed class BenchCluster : IAsyncDisposable
         // A shard that is moving appears in no response, so the check is repeated until the shards have settled.
         await AwaitAsync("apply every record exactly once", async () =>
         {
-            var marks = (await GetAsync("marks?scope=node&limit=10000", cancellation).ConfigureAwait(false)).SelectMany(
-                ofNode => ofNode?.AsArray() ?? []);
-            var difference = log.Difference(marks.Select(mark => AppliedChecksum.Of(mark!)));
+            var marks = await GetAsync(ApiRoutes.Sources.Marks.With("limit", ListLimit.Largest), cancellation).ConfigureAwait(false);
+            var difference = log.Difference(marks.SelectMany(ofNode => ofNode ?? []).Select(AppliedChecksum.Of));
             return (difference.Length == 0, difference);
         }, cancellation).ConfigureAwait(false);
         foreach (var node in nodes) await node.CheckCountersAsync(cancellation).ConfigureAwait(false);
@@ -100,17 +101,19 @@ internal sealed class BenchCluster : IAsyncDisposable
         return (counts.Sum() == nodes[0].Shards && counts.Max() - counts.Min() <= 1, $"they run {string.Join(", ", counts)} shards");
     }, cancellation);
 
-    private Task AwaitCountAsync(string counter, long expected, CancellationToken cancellation) => AwaitAsync($"reach {expected} {counter}", async () =>
-    {
-        var count = (await GetAsync("counters?scope=node", cancellation).ConfigureAwait(false))
-            .Sum(counters => counters?[counter]!.AsObject().Sum(byTopic => (long)byTopic.Value!) ?? 0);
-        return (count >= expected, $"the count is {count}");
-    }, cancellation);
+    private Task AwaitCountAsync(
+        string name, Func<CountersView, IReadOnlyDictionary<string, long>> counter, long expected, CancellationToken cancellation) =>
+        AwaitAsync($"reach {expected} {name}", async () =>
+        {
+            var count = (await GetAsync(ApiRoutes.Modules.Counters, cancellation).ConfigureAwait(false))
+                .Sum(counters => counters is null ? 0 : counter(counters).Values.Sum());
+            return (count >= expected, $"the count is {count}");
+        }, cancellation);
 
     private Task<List<ShardView>[]> ShardsAsync(CancellationToken cancellation) => Task.WhenAll(nodes.Select(node => node.RunningShardsAsync(cancellation)));
 
-    private Task<JsonNode?[]> GetAsync(string route, CancellationToken cancellation) =>
-        Task.WhenAll(nodes.Select(node => node.GetAsync(route, cancellation)));
+    private Task<T?[]> GetAsync<T>(GetRoute<T> route, CancellationToken cancellation)
+        where T : class => Task.WhenAll(nodes.Select(node => node.GetAsync(route, cancellation)));
 
     // Fails if the reported state does not change for the stall timeout.
     private async Task AwaitAsync(string goal, Func<Task<(bool IsDone, string State)>> poll, CancellationToken cancellation)

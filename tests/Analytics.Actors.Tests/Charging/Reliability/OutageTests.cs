@@ -4,6 +4,7 @@ using Analytics.Actors.Charging.Uptime;
 using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Times;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Http.Fleet;
 using Analytics.Actors.Tests.Samples;
 using Analytics.Actors.Tests.Tidy;
@@ -56,7 +57,8 @@ public sealed class OutageTests
     {
         var views = new SourceViews("UP", null, LocalClock.Utc);
         var timeline = new GunAvailability { Gun = "1", Charger = "CP1", Intervals = { IntervalsOf(states) } };
-        var station = StationReliability.Of("CP1", 0, [views], UptimePolicy.Default, _ => new CapturedGuns([timeline], [], []), EndOf(states))!;
+        var view = StationReliability.Of("CP1", 0, [views], UptimePolicy.Default, _ => new CapturedGuns([timeline], [], []), EndOf(states))!;
+        var station = JsonNode.Parse(ApiJson.Write(view))!;
         station["guns"]![0]!["outages"]!.AsArray()
             .Select(outage => Describe(HourOf(outage!["start"]), HourOf(outage["end"]), (long)outage["down_ms"]! / HourMs, CausesOf(outage)))
             .ShouldBe(Described(states));

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Texts;
 using Analytics.Actors.Tool.Export;
 
@@ -82,7 +83,7 @@ public class HistoryCsvTests
     private static async Task<(string Output, string Error)> WriteAsync(bool isForSpreadsheet, string station, params string[] results)
     {
         using StringWriter output = new(), error = new();
-        await HistoryCsv.WriteAsync(station, [.. results.Select(result => JsonElement.Parse($$"""
+        await HistoryCsv.WriteAsync(station, [.. results.Select(result => ApiJson.Read<PastResultView>($$"""
             {"module":"m","time":1763000000000,"batch_id":"T:0:1","revision":1,"version":null,"recomputed":false,"window_start":null,
             "forecast_start":1763002800000,"result":{{result}}}
             """))], isForSpreadsheet, output, error);

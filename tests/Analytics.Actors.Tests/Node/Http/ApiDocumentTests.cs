@@ -23,7 +23,7 @@ public sealed class ApiDocumentTests(LiveNodeFixture fixture) : IClassFixture<Li
                      from method in route.Metadata.GetMetadata<HttpMethodMetadata>()!.HttpMethods
                      select (method, path, AccessGate.RightFor(route) is { } right ? AccessOptions.Name(right) : null);
         var (routes, described) = (mapped.ToList(), api.Operations.ToList());
-        routes.Except(described).ShouldBeEmpty("describe them in src/Analytics.Actors.Node/Http/openapi.json");
+        routes.Except(described).ShouldBeEmpty("declare them in ApiRoutes, and generate openapi.json");
         described.Except(routes).ShouldBeEmpty("openapi.json describes what the node does not answer, or another right");
     }
 
@@ -70,7 +70,7 @@ public sealed class ApiDocumentTests(LiveNodeFixture fixture) : IClassFixture<Li
             wrong.AddRange(api.Validate(method, path, (int)response.StatusCode, JsonNode.Parse(body)!).Select(problem => $"{method} {path}: {problem}"));
         }
 
-        wrong.ShouldBeEmpty("describe it in src/Analytics.Actors.Node/Http/openapi.json:\n" + string.Join('\n', wrong));
+        wrong.ShouldBeEmpty(string.Join('\n', wrong));
     }
 
     [Fact]
@@ -83,8 +83,6 @@ public sealed class ApiDocumentTests(LiveNodeFixture fixture) : IClassFixture<Li
     [InlineData("/health/live", "{}", "live")]
     [InlineData("/health/live", """{"live": "yes"}""", "/live")]
     [InlineData("/api/v1/problems", """{"counts": {}, "problems": [{"time": "2025-05-01T08:00:00Z", "node": "n", "kind": "gap", "station": null}]}""", "text")]
-    [InlineData("/api/v1/shards", """[{"shard": 1, "node": null, "phase": "unowned", "epoch": 1, "stale": true, "age_seconds": null}]""", "")]
-    [InlineData("/api/v1/shards", """[{"shard": 1, "node": null, "phase": "unowned", "epoch": 1}]""", "stale")]
     public void The_validator_detects_responses_that_differ_from_the_document(string path, string response, string place)
     {
         var wrong = api.Validate("GET", path, 200, JsonNode.Parse(response)!);

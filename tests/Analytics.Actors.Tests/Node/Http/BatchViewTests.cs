@@ -2,6 +2,7 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Engine.Nodes;
 using Analytics.Actors.Node.Hosting.Diagnostics;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Http.Monitoring;
 using Analytics.Actors.Tests.Engine;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -23,10 +24,10 @@ public class BatchViewTests
         node.Complete("m", "S1", Result("{}"));
         node.Produce(Meters, Values(2, "S4"));
         node.Advance(1_000);
-        WorkViews.Batches([WorkViews.BatchLines(new(node.Core), 10)], 10).Select(batch => batch!.ToJsonString()).ShouldBe(
+        WorkViews.Batches([WorkViews.BatchLines(new(node.Core), "n", 10)], 10).Select(ApiJson.Write).ShouldBe(
         [
-            $$"""{"batch_id":"METERS:0:1","module":"m","shard":0,"open":true,"expected":1,"answered":0,"opened":{{StartMs + 5_000}},"deadline":{{StartMs + 10_000}},"ended":null,"retained_until":null,"revision":0,"waits_for":["S4"],"reason":"calls"}""",
-            $$"""{"batch_id":"METERS:0:0","module":"m","shard":0,"open":false,"expected":3,"answered":2,"opened":{{StartMs}},"deadline":null,"ended":{{StartMs + 5_000}},"retained_until":null,"revision":2,"waits_for":["S3"]}""",
+            $$"""{"batch_id":"METERS:0:1","module":"m","node":"n","shard":0,"open":true,"expected":1,"answered":0,"opened":{{StartMs + 5_000}},"deadline":{{StartMs + 10_000}},"ended":null,"retained_until":null,"revision":0,"waits_for":["S4"],"reason":"calls"}""",
+            $$"""{"batch_id":"METERS:0:0","module":"m","node":"n","shard":0,"open":false,"expected":3,"answered":2,"opened":{{StartMs}},"deadline":null,"ended":{{StartMs + 5_000}},"retained_until":null,"revision":2,"waits_for":["S3"]}""",
         ]);
         new ReadOnlyNode(node.Core).Running.SelectMany(WorkViews.OpenBatches).ShouldBe([KeyValuePair.Create("m", 1)]);
     }
@@ -40,7 +41,7 @@ public class BatchViewTests
         string? Reason()
         {
             node.Advance(10_000);
-            return WorkViews.BatchLines(new(node.Core), 10).Single(line => line.View.Deadline is null).View.Reason;
+            return WorkViews.BatchLines(new(node.Core), "n", 10).Single(line => line.View.Deadline is null).View.Reason;
         }
 
         Reason().ShouldBe("queued calls of m");

@@ -1,5 +1,4 @@
-using System.Text.Json.Nodes;
-using Analytics.Actors.Engine.Cluster;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Http.Peers;
 
 namespace Analytics.Actors.Tests.Node.Http;
@@ -8,88 +7,86 @@ namespace Analytics.Actors.Tests.Node.Http;
 public class ClusterMergeTests
 {
     [Fact]
-    public void Counters_are_summed_including_names_that_only_one_node_has()
+    public void Counters_are_summed_including_names_that_only_one_node_has_and_fields_of_a_later_release()
     {
-        var sum = ClusterMerge.Counters(Of(
-            """{"since":"2025-02-02","records":{"A":2},"checkpoint_seconds":0.5,"answers":1}""",
-            """{"since":"2025-01-01","records":{"A":3,"B":1},"checkpoint_seconds":0.25,"late":4,"answers":2}"""));
-        JsonNode.DeepEquals(sum,
-            JsonNode.Parse("""{"since":"2025-01-01","records":{"A":5,"B":1},"checkpoint_seconds":0.75,"answers":3,"late":4,"nodes":["n0","n1"]}"""))
-            .ShouldBeTrue(sum.ToJsonString());
+        var sum = ClusterMerge.Counters(Of<CountersView>(
+            """{"since":"2025-02-02T00:00:00Z","uploads":{"A":2},"checkpoint_seconds":0.5,"answers":1,"later":1}""",
+            """{"since":"2025-01-01T00:00:00Z","uploads":{"A":3,"B":1},"checkpoint_seconds":0.25,"later":4,"answers":2}"""));
+
+        (sum.Since.Month, sum.CheckpointSeconds, sum.Answers, sum.UnknownFields!["later"].GetInt32()).ShouldBe((1, 0.75, 3, 5));
+        ApiJson.Write(sum.Uploads).ShouldBe("""{"A":5,"B":1}""");
+        sum.Nodes.ShouldBe(["n0", "n1"]);
     }
 
     [Fact]
     public void A_module_is_merged_into_one_entry_and_is_installed_only_if_all_nodes_have_it()
     {
-        var modules = ClusterMerge.Modules(Of(
-            """[{"module":"a","installed":true,"topics":["T"],"calls":{"result":1}},{"module":"b","installed":true,"calls":{"result":0}}]""",
-            """[{"module":"a","installed":false,"topics":["T"],"calls":{"result":2}}]"""));
-        JsonNode.DeepEquals(modules, JsonNode.Parse(
+        var modules = ClusterMerge.Modules(Of<List<ModuleView>>(
             """
-            [{"module":"a","installed":false,"topics":["T"],"calls":{"result":3},"nodes":["n0","n1"]},
-             {"module":"b","installed":true,"calls":{"result":0},"nodes":["n0"]}]
-            """)).ShouldBeTrue(modules.ToJsonString());
+            [{"module":"a","node":"n0","installed":true,"topics":["T"],"calls":{"result":1},"failing":[{"time":1}]},
+             {"module":"b","node":"n0","installed":true,"calls":{"result":0},"failing":[]}]
+            """,
+            """[{"module":"a","node":"n1","installed":false,"problem":"no code","topics":["T"],"calls":{"result":2},"failing":[{"time":2}]}]"""));
+
+        modules.Select(module => (module.Module, module.Installed, module.Calls["result"], string.Join(' ', module.Nodes!)))
+            .ShouldBe([("a", false, 3, "n0 n1"), ("b", true, 0, "n0")]);
+        modules[0].Topics.ShouldBe(["T"]);
+        modules[0].Problems.ShouldBe(["n1: no code"]);
+        modules[0].Failing.Select(call => call.Time).ShouldBe([2, 1]);
+        modules.ShouldAllBe(module => module.Node == null && module.Problem == null);
     }
 
     [Fact]
-    public void Lists_are_sorted_numerically_and_name_their_nodes()
+    public void Steps_of_one_time_are_summed_except_for_the_longest_wait()
     {
-        var shards =
-            ClusterMerge.List(Of("""[{"shard":10,"epoch":1},{"shard":2,"epoch":7}]""", """[{"shard":9,"epoch":1},{"shard":2,"epoch":8}]"""), "shard", "epoch");
-        shards.Select(line => ((int)line!["shard"]!, (int)line["epoch"]!, (string)line["node"]!))
-            .ShouldBe([(2, 7, "n0"), (2, 8, "n1"), (9, 1, "n1"), (10, 1, "n0")]);
+        static StepView Step(long time, long waitedMs) => new(time, 1, 0, 0, 0, 0, waitedMs, waitedMs, 0, "n0");
+
+        ClusterMerge.Activity([Step(30, 1), Step(15, 4), Step(15, 3)]).ShouldBe([new(15, 2, 0, 0, 0, 0, 7, 4, 0), Step(30, 1) with { Node = null }]);
     }
 
     [Fact]
     public void Stations_of_all_nodes_and_of_the_store_are_merged_into_pages()
     {
-        JsonObject Page(string after, int limit)
+        StationsView Page(string after, int limit)
         {
-            string Node(params string[] ids)
+            List<StationLineView> Lines(string node, params string[] ids) =>
+                [.. ids.Where(id => string.CompareOrdinal(id, after) > 0).Select(id => new StationLineView(id, node, 0, 1, null, 0, false, true))];
+            (string, StationsView) Node(string node, params string[] ids)
             {
-                var rest = ids.Where(id => string.CompareOrdinal(id, after) > 0).ToList();
-                var shown = rest.Take(limit).ToList();
-                return new JsonObject
-                {
-                    ["station_count"] = ids.Length,
-                    ["stations"] = new JsonArray([.. shown.Select(id => (JsonNode)new JsonObject { ["station"] = id })]),
-                    ["next"] = rest.Count > limit ? shown[^1] : null,
-                }.ToJsonString();
+                var rest = Lines(node, ids);
+                return (node, new StationsView(ids.Length, [.. rest.Take(limit)], rest.Count > limit ? rest[limit - 1].Station : null));
             }
 
-            var stored = new[] { "c", "x" }.Where(id => string.CompareOrdinal(id, after) > 0)
-                .Select(id => ClusterMerge.Stale(new JsonObject { ["station"] = id }, "n2", 7.5));
-            return ClusterMerge.Stations(Of(Node("a", "b", "d", "f"), Node("e", "g", "ü")), stored, limit);
+            return ClusterMerge.Stations(new([Node("n0", "a", "b", "d", "f"), Node("n1", "e", "g", "ü")], []), Lines("n2", "c", "x"), limit);
         }
 
         List<string> seen = [];
         for (var after = ""; after is not null;)
         {
             var page = Page(after, 2);
-            page["station_count"]!.GetValue<decimal>().ShouldBe(7);
-            seen.AddRange(
-                page["stations"]!.AsArray()
-                    .Select(line => $"{line!["station"]}{line["node"]}{(ClusterMerge.IsTrue(line["stale"]) ? line["age_seconds"] : "")}"));
-            after = page["next"]?.ToString();
+            page.StationCount.ShouldBe(7);
+            seen.AddRange(page.Stations.Select(line => line.Station + line.Node));
+            after = page.Next;
         }
 
-        seen.ShouldBe(["an0", "bn0", "cn27.5", "dn0", "en1", "fn0", "gn1", "xn27.5", "ün1"]);
+        seen.ShouldBe(["an0", "bn0", "cn2", "dn0", "en1", "fn0", "gn1", "xn2", "ün1"]);
     }
 
     [Fact]
     public void Open_batches_come_first_by_age_and_are_followed_by_the_most_recently_ended_ones()
     {
-        var batches = ClusterMerge.Batches(Of(
-            """[{"batch_id":"b","open":true,"opened":5,"ended":null},{"batch_id":"c","open":false,"opened":null,"ended":null},{"batch_id":"d","open":false,"opened":1,"ended":20}]""",
-            """[{"batch_id":"a","open":true,"opened":4,"ended":null},{"batch_id":"e","open":false,"opened":1,"ended":30}]"""), 4);
-        batches.Select(line => (string)line!["batch_id"]!).ShouldBe(["a", "b", "c", "e"]);
+        var responses = Of<List<BatchView>>(
+            """[{"batch_id":"b","open":true,"opened":5},{"batch_id":"c","open":false},{"batch_id":"d","open":false,"opened":1,"ended":20}]""",
+            """[{"batch_id":"a","open":true,"opened":4},{"batch_id":"e","open":false,"opened":1,"ended":30}]""");
+
+        ClusterMerge.Batches(responses.Items(), 4).Select(batch => batch.BatchId).ShouldBe(["a", "b", "c", "e"]);
     }
 
     [Fact]
-    public void A_merged_item_keeps_unknown_fields_in_place_and_gains_only_its_node() =>
-        ClusterMerge.Batches(Of("""[{"batch_id":"a","later":[1.50],"open":true}]"""), 1).ToJsonString()
-            .ShouldBe("""[{"batch_id":"a","later":[1.50],"open":true,"node":"n0"}]""");
+    public void A_merged_item_keeps_the_fields_of_a_later_release() =>
+        ApiJson.Write(ClusterMerge.Batches(Of<List<BatchView>>("""[{"batch_id":"a","later":[1.50],"open":true}]""").Items(), 1))
+            .ShouldEndWith(""","later":[1.50]}]""");
 
-    private static ClusterResponses Of(params string[] responses) =>
-        new([.. responses.Select((text, index) => new NodeResponse($"n{index}", 200, JsonNode.Parse(text)!))], Array.Empty<NodeRow>());
+    private static ClusterResponses<T> Of<T>(params string[] responses) =>
+        new([.. responses.Select((text, index) => ($"n{index}", ApiJson.Read<T>(text)))], []);
 }

@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Http.Peers;
 using Analytics.Actors.Tests.Core.Pipeline;
 using Analytics.Actors.Tests.Engine;
@@ -237,12 +238,12 @@ public sealed class ClusterResponseTests : IDisposable
         // Commands print a warning in addition to their output.
         using var error = new StringWriter();
         using var http = NodeClient.Connect(node.Address, ReadToken, null, null, null, Waiting.Timeout);
-        (await new NodeClient(http, error).GetAsync("/api/v1/shards", default)).ShouldNotBeNull();
+        (await new NodeClient(http, error).GetAsync(ApiRoutes.Cluster.Shards, default)).ShouldNotBeNull();
         error.ToString().ShouldStartWith("No response from node-2.");
-        (await new NodeClient(http, error).PostAsync("/api/v1/station/resume", new JsonObject(), default)).ShouldBeNull();
+        (await new NodeClient(http, error).PostAsync(ApiRoutes.Stations.Resume, new StationOrder("S1", "anna"), default)).ShouldBeNull();
         error.ToString().ShouldContain("This request requires the \"steer\" right");
         using var nobody = NodeClient.Connect(node.Address, null, null, null, null, Waiting.Timeout);
-        (await new NodeClient(nobody, error).GetAsync("/api/v1/shards", default)).ShouldBeNull();
+        (await new NodeClient(nobody, error).GetAsync(ApiRoutes.Cluster.Shards, default)).ShouldBeNull();
         error.ToString().ShouldContain("requires authentication. Use --token, ANALYTICS_TOKEN or --certificate");
     }
 

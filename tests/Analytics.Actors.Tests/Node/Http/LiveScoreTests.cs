@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Engine.Forecasts;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Http.Peers;
 using Analytics.Actors.Simulation;
 using Analytics.Actors.Tests.Core.Pipeline;
@@ -137,17 +138,17 @@ public sealed class LiveScoreTests(Browser browser) : IClassFixture<Browser>, ID
     [Fact]
     public void The_cluster_adds_up_the_scores_of_the_newest_version()
     {
-        static JsonObject Node(string version, long sinceMs, ForecastScores scores) => ScoreJson.Of("kw", new VersionScores(version, sinceMs, scores));
-        var merged = ScoreJson.Merge([
-            Node("old", 1, ForecastScores.Of(99, 99, 0)), ScoreJson.Of("kw", null),
+        static ScoresView Node(string version, long sinceMs, ForecastScores scores) => ScoreViews.Of("kw", new VersionScores(version, sinceMs, scores));
+        var merged = ScoreViews.Merge([
+            Node("old", 1, ForecastScores.Of(99, 99, 0)), ScoreViews.Of("kw", null),
             Node("new", 7, ForecastScores.Of(12, 14, 10)), Node("new", 5, ForecastScores.Of(24, double.NaN, 30))]);
-        merged.ToJsonString().ShouldBe("""
+        JsonNode.DeepEquals(JsonNode.Parse(ApiJson.Write(merged)), JsonNode.Parse("""
             {"of":"kw","version":"new","since":5,"count":2,"mae":4,"wape":0.2,"bias":-2,"mean_actual":20,
             "mean_count":2,"rmse":4.47213595499958,"mean_bias":-2,"skill":0.5,
             "yesterday":{"count":1,"mae":4,"wape":0.4,"bias":4,"mean_actual":10,"mean_count":1,"rmse":4,"mean_bias":4},
             "beside_yesterday":{"count":1,"mae":2,"wape":0.2,"bias":2,"mean_actual":10,"mean_count":1,"rmse":2,"mean_bias":2},
             "best_baseline":{"name":"yesterday","count":1,"mae":4,"skill":0.5}}
-            """.ReplaceLineEndings(""));
+            """)).ShouldBeTrue(ApiJson.Write(merged));
     }
 
     private static void ShouldMatch(JsonNode live, JsonNode backtest)

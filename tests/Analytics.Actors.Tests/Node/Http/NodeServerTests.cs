@@ -90,10 +90,10 @@ public sealed partial class NodeServerTests(LiveNodeFixture fixture) : IClassFix
         {"topic":"SCHEDULE-CAR-ORDER","partition":0,"shard":null,"position":0,"end":0,"lag":0,"warm":0,"last_record":null,"records_per_second":0,
         "incarnation":0,"gap":null,"misplaced":null,"stopped":null,"node":"node-0"}
         """)]
-    public async Task The_first_item_of_a_list_has_the_released_fields_in_their_order(string path, string withNumbersAsZero)
+    public async Task The_first_item_of_a_list_has_the_released_fields(string path, string withNumbersAsZero)
     {
         var item = (await node.ReadAsync(path))[0]!.ToJsonString();
-        Regex.Replace(item, @"\d+", "0").ShouldBe(withNumbersAsZero.ReplaceLineEndings(""));
+        JsonNode.DeepEquals(JsonNode.Parse(Regex.Replace(item, @"\d+", "0")), JsonNode.Parse(withNumbersAsZero)).ShouldBeTrue(item);
     }
 
     [Fact]

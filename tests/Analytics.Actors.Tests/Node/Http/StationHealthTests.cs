@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Engine.Outputs;
@@ -79,15 +78,15 @@ public sealed class StationHealthTests
         issues.Add("S1", "METERS", "wrong-clock", "Ahead.", kwh: 0);
 
         var why = StationDiagnosis.Diagnose(LiveNode.Meters, Facts(hasResult: true) with { Issues = issues.Of("S1") }, "node-1", Now);
-        why["findings"]!.AsArray().Select(finding => $"{finding!["what"]} {finding["detail"]}".Trim()).ShouldBe(
+        why.Findings.Select(finding => $"{finding.What} {finding.Detail}".Trim()).ShouldBe(
             ["Warning missing-stop: Second. This is the latest of 2 such warnings, which concern 19 kWh.", "Warning wrong-clock: Ahead."], ignoreOrder: true);
     }
 
     private static void ShouldHaveOneFinding(StationFacts facts, bool isOk, string summary)
     {
-        JsonNode why = StationDiagnosis.Diagnose(LiveNode.Meters, facts, "node-1", Now);
-        ((bool)why["ok"]!).ShouldBe(isOk);
-        ((string)why["findings"]!.AsArray().ShouldHaveSingleItem()!["severity"]!).ShouldBe(isOk ? "info" : "problem");
+        var why = StationDiagnosis.Diagnose(LiveNode.Meters, facts, "node-1", Now);
+        why.Ok.ShouldBe(isOk);
+        why.Findings.ShouldHaveSingleItem().Severity.ShouldBe(isOk ? "info" : "problem");
         StationCommands.Explain(why, Now).ShouldStartWith($"{summary}\n\n{(isOk ? "Notes" : "Problems")}:\n- ");
     }
 

@@ -1,7 +1,6 @@
-using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
 using Analytics.Actors.Engine.Progress;
-using Analytics.Actors.Node.Http;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Http.Monitoring;
 using Analytics.Actors.Node.Http.Stations;
 using Analytics.Actors.Tool.Cli.Administration;
@@ -31,14 +30,14 @@ public sealed class TopicWaitTests
     {
         var own = In(2, Momentary with { ClockMs = 7_200_000, SinceMs = NowMs - 60_000, Stalled = ["B[1]"] })!;
         var other = In(1, Momentary with { ClockMs = 3_600_000, Awaited = ["shard 3", "A[0]"], Stalled = ["B[1]"] })!;
-        var shards = JsonNode.Parse($$"""[{ "shard": 0 }, { "shard": 1, "waits": {{TopicWait.ToJson([other])}} }]""")!;
-        var sources = JsonNode.Parse("""[{ "topic": "A" }, { "topic": "A", "waits": [] }, { "topic": "B" }, { "topic": "C" }]""")!.AsArray();
-        WaitText.Of(ApiJson.ReadAll<SourceView>(sources), Now).ShouldBeEmpty();
+        ShardView[] shards = [new(0, "n", "running", 1), new(1, "n", "running", 1) { Waits = TopicWait.ToViews([other]) }];
+        var sources = ApiJson.Read<List<SourceView>>("""[{ "topic": "A" }, { "topic": "A", "waits": [] }, { "topic": "B" }, { "topic": "C" }]""");
+        WaitText.Of(sources, Now).ShouldBeEmpty();
 
-        WaitViews.AddTo(sources, [own, .. ApiJson.ReadAll<ShardView>(shards.AsArray()).SelectMany(shard => TopicWait.Read(shard.Waits))]);
+        sources = WaitViews.AddTo(sources, [own, .. shards.SelectMany(shard => TopicWait.Read(shard.Waits))]);
 
-        sources.Select(line => line!["waits"] is not null).ShouldBe([true, false, true, false]);
-        WaitText.Of(ApiJson.ReadAll<SourceView>(sources), Now).TrimStart().ShouldBe($"""
+        sources.Select(line => line.Waits is not null).ShouldBe([true, false, true, false]);
+        WaitText.Of(sources, Now).TrimStart().ShouldBe($"""
             Waiting:
             - In shards 1, 2, topics A, B wait for A[0], shard 3, which may have older records.
               The wait began at 1970-01-01 09:59:00Z. Processing has reached 1970-01-01 01:00:00Z.
@@ -58,7 +57,7 @@ public sealed class TopicWaitTests
         {
             Waits = [In(0, Momentary with { SinceMs = NowMs - waitedMs })!],
         };
-        ((string?)StationDiagnosis.Diagnose(LiveNode.Meters, facts, "node-1", Now)["findings"]![1]!["severity"]).ShouldBe(severity);
+        StationDiagnosis.Diagnose(LiveNode.Meters, facts, "node-1", Now).Findings[1].Severity.ShouldBe(severity);
     }
 
     private static TopicWait? In(int shard, MergeWait wait) => TopicWait.Of(wait, new ShardId(shard), NowMs);

@@ -6,7 +6,6 @@ using System.Text.RegularExpressions;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Modules.Diagnostics;
-using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Embedding;
 using Analytics.Actors.Node.LogEvents;

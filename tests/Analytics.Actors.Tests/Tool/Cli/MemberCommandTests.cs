@@ -30,7 +30,7 @@ public sealed class MemberCommandTests : IDisposable
             && (await CommandRun.AtAsync(first, "cluster", "show")).Output.Split("  running  ").Length == 3);
         var run = await CommandRun.AtAsync(first, "cluster", "show");
         run.Row("node-1")[2].ShouldBe($"http://{first.Address}");
-        run.Row("node-2")[4].ShouldBe("router+shard+api");
+        run.Row("node-2")[4].ShouldBe("shard+api");
 
         run = await CommandRun.AtAsync(first, "cluster", "leave", "nobody");
         (run.Code, run.Error.Trim()).ShouldBe((1, "Node \"nobody\" was not found. List the nodes with \"analytics cluster show\"."));

@@ -1,4 +1,5 @@
 using System.Net;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Tool.Cli.Administration;
 
 namespace Analytics.Actors.Tests.Tool.Cli;
@@ -16,7 +17,7 @@ public class NodeClientTests
         using var handler = new FixedResponseHandler(status, body);
         using var http = new HttpClient(handler) { BaseAddress = new Uri("http://node:8000/") };
         using var error = new StringWriter();
-        (await new NodeClient(http, error).GetAsync("/api/v1/status", default)).ShouldBeNull();
+        (await new NodeClient(http, error).GetAsync(ApiRoutes.Cluster.Status, default)).ShouldBeNull();
         error.ToString().ShouldContain(expected);
     }
 

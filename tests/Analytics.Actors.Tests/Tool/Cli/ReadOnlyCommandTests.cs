@@ -1,8 +1,10 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Engine.Cluster;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Http.Monitoring;
 using Analytics.Actors.Node.Membership;
 using Analytics.Actors.Tests.Node.Http;
+using Analytics.Actors.Tool.Cli.Administration;
 
 namespace Analytics.Actors.Tests.Tool.Cli;
 
@@ -187,19 +189,19 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
             }, ageMs);
         var nodes = OverviewApi.Nodes([Row("b", NodeState.Running, 60_000), Row("a", NodeState.Running, 500), Row("c", NodeState.Left, 60_000)],
             [new MemberView("akka.tcp://analytics@10.0.0.1:8002#a", "up", true, true, false)]);
-        nodes.Select(line => ((string)line!["node"]!, (string)line["state"]!)).ShouldBe([("a", "running"), ("b", "vanished"), ("c", "left")]);
-        nodes[0]!.ToJsonString()
+        nodes.Select(line => (line.Node, line.State)).ShouldBe([("a", "running"), ("b", "vanished"), ("c", "left")]);
+        ApiJson.Write(nodes[0])
             .ShouldBe("""{"node":"a","address":"http://10.0.0.1:8000","version":"1.0.0","roles":["router","shard","api"],"state":"running","shards":3,"records_per_second":12.3,"calls_running":2,"cpu":0.25,"memory_bytes":100000000,"configuration_version":7,"started":1763000000000,"age_seconds":0.5,"member_address":"akka.tcp://analytics@10.0.0.1:8002#a","member":"up","reachable":true,"leader":true,"oldest":false,"problem":null}""");
     }
 
     [Fact]
     public void A_node_that_has_left_shows_no_stale_metrics()
     {
-        var nodes = (JsonArray)JsonNode.Parse("""
+        var nodes = ApiJson.Read<List<NodeView>>("""
             [{"node":"a","address":"http://10.0.0.1:8000","version":"1.0.0","roles":["router","shard"],"state":"running","shards":3,"records_per_second":12.3,"calls_running":2,"cpu":0.25,"memory_bytes":100000000,"configuration_version":7,"started":0,"age_seconds":0.5,"member":"up","reachable":false,"leader":true,"oldest":true},
              {"node":"b","address":"http://10.0.0.2:8000","version":"1.0.0","roles":["router"],"state":"left","shards":3,"records_per_second":12.3,"calls_running":2,"cpu":0.25,"memory_bytes":100000000,"configuration_version":7,"started":0,"age_seconds":75}]
-            """)!;
-        Analytics.Actors.Tool.Cli.Administration.ClusterCommands.Nodes(nodes, DateTimeOffset.UnixEpoch.AddSeconds(90))
+            """);
+        ClusterCommands.Nodes(nodes, DateTimeOffset.UnixEpoch.AddSeconds(90))
             .Split('\n')[1..].Select(line => string.Join(' ', line.Split(' ', StringSplitOptions.RemoveEmptyEntries))).ShouldBe(
         [
             "a running http://10.0.0.1:8000 1.0.0 router+shard 3 12.3 2 25% 100 MB 7 1m30s 500ms ago up, leader, oldest, unreachable",
@@ -210,14 +212,13 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
     [Fact]
     public void An_unhealthy_cluster_is_reported_with_its_reasons()
     {
-        static JsonArray Lines(string json) => (JsonArray)JsonNode.Parse(json)!;
-        var status = Analytics.Actors.Tool.Cli.Administration.ClusterCommands.EvaluateHealth(
-            Lines("""
+        var status = ClusterHealth.Of(
+            ApiJson.Read<List<NodeStatusView>>("""
             [{"node":"a","status":"degraded","shard_count":4,"shards":[0,1],"stations":7,"source_lag":5,"shard_lag":1,"owed":{"calls":8000,"oldest_seconds":720.5,"done_in_seconds":180},"store":"running","stuck_calls":[{}],"problems":["a call of m for station S1 has not returned for 31 s"]},
              {"node":"b","status":"unreachable"},{"node":"c","status":"unreachable"},{"node":"e","status":"unreachable"},{"node":"d","status":"healthy","shard_count":4,"shards":[3],"stations":2,"owed":{"calls":2,"oldest_seconds":0.1,"done_in_seconds":0.2},"store":"running","stuck_calls":[],"problems":[]}]
             """),
-            Lines("""[{"node":"a","state":"running"},{"node":"b","state":"vanished","age_seconds":75},{"node":"c","state":"running","member":"up","reachable":false,"member_address":"c:8002"},{"node":"d","state":"running","member":"up","leader":true,"oldest":true}]"""));
-        Analytics.Actors.Tool.Cli.Administration.ClusterCommands.Describe(status).ShouldBe("""
+            ApiJson.Read<List<NodeView>>("""[{"node":"a","state":"running"},{"node":"b","state":"vanished","age_seconds":75},{"node":"c","state":"running","member":"up","reachable":false,"member_address":"c:8002"},{"node":"d","state":"running","member":"up","leader":true,"oldest":true}]"""));
+        status.Describe().ShouldBe("""
             NOT HEALTHY: 5 reasons
 
             nodes     3 running, 1 vanished
@@ -235,21 +236,20 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
             - e: unreachable
             - Not running on any reachable node: shard 2.
             """);
-        status["shards_without_owner"]!.ToJsonString().ShouldBe("[2]");
+        ApiJson.Write(status).ShouldContain("\"shards_without_owner\":[2]");
     }
 
     [Fact]
     public void The_root_cause_is_listed_first_and_a_responding_node_is_not_suggested_for_cluster_down()
     {
-        static JsonArray Lines(string json) => (JsonArray)JsonNode.Parse(json)!;
-        var status = Analytics.Actors.Tool.Cli.Administration.ClusterCommands.EvaluateHealth(
-            Lines("""
+        var status = ClusterHealth.Of(
+            ApiJson.Read<List<NodeStatusView>>("""
             [{"node":"a","status":"degraded","shard_count":4,"shards":[0],"stations":7,"store":"running","problems":["a call of m for station S1 has not returned for 31 s"]},
              {"node":"b","status":"unhealthy","shard_count":4,"shards":[1],"stations":2,"store":"failing","problems":["the store does not work: no answer within 15 s"]},
              {"node":"c","status":"unhealthy","shard_count":4,"shards":[2],"stations":2,"store":"failing","problems":["the store does not work: no answer within 14 s"]}]
             """),
-            Lines("""[{"node":"a","state":"running"},{"node":"b","state":"vanished","age_seconds":35},{"node":"c","state":"vanished","age_seconds":36}]"""));
-        status["reasons"]!.AsArray().Select(reason => (string)reason!).ShouldBe(
+            ApiJson.Read<List<NodeView>>("""[{"node":"a","state":"running"},{"node":"b","state":"vanished","age_seconds":35},{"node":"c","state":"vanished","age_seconds":36}]"""));
+        status.Reasons.ShouldBe(
         [
             "b, c: the store does not work: no answer within 15 s",
             "a: a call of m for station S1 has not returned for 31 s",
@@ -259,14 +259,13 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
     [Fact]
     public void Notes_with_different_figures_are_listed_per_node()
     {
-        var status = Analytics.Actors.Tool.Cli.Administration.ClusterCommands.EvaluateHealth(
-            JsonNode.Parse("""
+        var status = ClusterHealth.Of(
+            ApiJson.Read<List<NodeStatusView>>("""
             [{"node":"a","status":"healthy","shard_count":2,"shards":[0],"notes":["3 batches were split.","Topic T is missing."]},
              {"node":"b","status":"healthy","shard_count":2,"shards":[1],"notes":["2 batches were split.","Topic T is missing."]}]
-            """)!.AsArray(),
-            JsonNode.Parse("""[{"node":"a","state":"running"},{"node":"b","state":"running"}]""")!.AsArray());
-        status["notes"]!.AsArray().Select(note => (string)note!)
-            .ShouldBe(["a: 3 batches were split.", "a, b: Topic T is missing.", "b: 2 batches were split."]);
+            """),
+            ApiJson.Read<List<NodeView>>("""[{"node":"a","state":"running"},{"node":"b","state":"running"}]"""));
+        status.Notes.ShouldBe(["a: 3 batches were split.", "a, b: Topic T is missing.", "b: 2 batches were split."]);
     }
 
     [Theory]

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Charging;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Tool.Demo;
 using Analytics.Actors.Tool.Demo.Verification;
 
@@ -29,8 +30,8 @@ public class CustomModuleCheckTests
         var handlerCalls = new JsonObject { ["result"] = 0, ["nothing"] = 0, ["error"] = 0, ["timeout"] = 0, [outcome] = 3 };
         var calls = DemoNodeProcesses.CallsOf(
         [
-            JsonNode.Parse($$"""{ "module": "peak", "calls": { "result": 12 }, "handler": { "calls": {{handlerCalls}} } }""")!,
-            JsonNode.Parse("""{ "module": "plain", "calls": { "result": 9 } }""")!,
+            ApiJson.Read<ModuleView>($$"""{ "module": "peak", "calls": { "result": 12 }, "handler": { "calls": {{handlerCalls}} } }"""),
+            ApiJson.Read<ModuleView>("""{ "module": "plain", "calls": { "result": 9 } }"""),
         ]);
 
         report = CustomModuleCheck.Apply(report, ChargingPipeline.Read(Encoding.UTF8.GetBytes(Pipeline), "pipeline.json").Configuration!, calls);

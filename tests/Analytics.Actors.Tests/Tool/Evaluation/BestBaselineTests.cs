@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using Analytics.Actors.Engine.Forecasts;
 using Analytics.Actors.Node.Http.Peers;
 using Analytics.Actors.Tool.Cli.Administration;
@@ -20,10 +19,10 @@ public class BestBaselineTests
     public void Live_scores_use_the_better_of_yesterday_and_zero(
         double forecast, double yesterday, double actual, string skill, string name, double? releasedSkill)
     {
-        var scores = ScoreJson.Merge([ScoreJson.Of("kw", new VersionScores("1", 0, ForecastScores.Of(forecast, yesterday, actual)))]);
-        var (columns, rows) = LiveScores.Table(JsonNode.Parse($$"""[{"module":"m","scores":{{scores.ToJsonString()}}}]""")!.AsArray());
+        var scores = ScoreViews.Merge([ScoreViews.Of("kw", new VersionScores("1", 0, ForecastScores.Of(forecast, yesterday, actual)))]);
+        var (columns, rows) = LiveScores.Table([("m", scores)]);
         rows[0].Skip(Array.IndexOf(columns, ">skill")).Take(2).ShouldBe([skill, name]);
-        ((double?)scores["skill"]).ShouldBe(releasedSkill);
+        scores.Skill.ShouldBe(releasedSkill);
     }
 
     [Fact]

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Tests.Tool.Cli;
 using Analytics.Actors.Tests.Tool.RecordFiles.Logs;
 using Analytics.Actors.Tool.Evaluation;
@@ -38,7 +39,7 @@ public sealed partial class CsvFormulaTests : IDisposable
     public async Task The_history_has_no_formula_in_values_in_column_names_or_in_JSON(bool isForSpreadsheet, int listLength)
     {
         var result = JsonSerializer.Serialize(new { texts = Texts.ToDictionary(text => text), list = new int[listLength] });
-        var entry = JsonElement.Parse($$"""
+        var entry = ApiJson.Read<PastResultView>($$"""
             {"module":"m","time":0,"batch_id":"x;=2+2","revision":1,"version":null,"recomputed":false,"window_start":null,"forecast_start":null,
             "result":{{result}}}
             """);

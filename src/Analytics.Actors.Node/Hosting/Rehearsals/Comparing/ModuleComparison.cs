@@ -1,3 +1,4 @@
+using System.ComponentModel.DataAnnotations;
 using System.Text.Json.Serialization;
 using Analytics.Actors.Core.Records;
 
@@ -5,6 +6,7 @@ namespace Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
 
 /// <summary>The totals of one version of a module. All counts are numbers of stations.</summary>
 /// <param name="Timed">The stations for which both versions have a duration.</param>
+/// <param name="TotalMs">The sum of the durations of the timed stations.</param>
 internal readonly record struct VersionTotals(int Failed, int Results, int Timed, double TotalMs)
 {
     public double? MeanMs => Timed == 0 ? null : TotalMs / Timed;
@@ -14,6 +16,7 @@ internal readonly record struct VersionTotals(int Failed, int Results, int Timed
 }
 
 /// <summary>The totals of one field in one version. All counts are numbers of stations, and each station adds its means to the sums.</summary>
+/// <param name="Filled">The stations with a value that is not null, zero or empty.</param>
 internal readonly record struct FieldTotals(int Stations, int Filled, int Numeric, double Sum, double AbsoluteSum, string? Type)
 {
     public double? Mean => Numeric == 0 ? null : Sum / Numeric;
@@ -30,9 +33,12 @@ internal readonly record struct FieldComparison(FieldTotals Current, FieldTotals
 
 /// <summary>The stations that have one <see cref="Difference"/>.</summary>
 /// <param name="Confirmed">False if the difference may be random.</param>
-internal sealed record DifferenceCount(string Kind, string Field, int Stations, string Example, bool Confirmed)
+internal sealed record DifferenceCount(
+    [AllowedValues("failure", "no-result", "slower", "missing", "type", "blank", "larger", "smaller", "sign")] string Kind,
+    string Field, int Stations, string Example, bool Confirmed)
 {
-    /// <summary>Set by <see cref="Findings"/>.</summary>
+    // Findings sets it.
+    [AllowedValues("minor", "suspicious", "rejected")]
     public string Severity { get; init; } = Findings.Minor;
 }
 
@@ -69,8 +75,13 @@ internal sealed record ModuleComparison(string Module, bool Changed, bool HasCur
 
     public VersionTotals Current { get; set; }
     public VersionTotals New { get; set; }
+
+    /// <summary>The fields of the results by their paths.</summary>
     public OrderedDictionary<string, FieldComparison> Fields { get; init; } = new(StringComparer.Ordinal);
+
+    /// <summary>The errors that only the new version has.</summary>
     public List<ErrorGroup> Errors { get; init; } = [];
+
     public List<DifferenceCount> Differences { get; init; } = [];
 
     /// <summary>Adds up the comparisons of several nodes. A node that has the current version outranks those that lack it.</summary>

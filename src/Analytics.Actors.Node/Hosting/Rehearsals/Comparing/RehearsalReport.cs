@@ -19,6 +19,7 @@ internal sealed record RehearsalReport
     /// <summary>The versions of the libraries that the new code imports.</summary>
     public IReadOnlyList<LibraryVersion> Libraries { get; init; } = [];
 
+    /// <summary>The lossy conversions of the new code. One is known if the current code has it too.</summary>
     public IReadOnlyList<RehearsedLoss> Losses { get; init; } = [];
 
     public bool HasFailures => Has(Findings.Rejected);

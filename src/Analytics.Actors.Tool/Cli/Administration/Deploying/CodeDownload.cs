@@ -3,10 +3,8 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Modules.Code.Archives;
 using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Node.Http;
-using Analytics.Actors.Node.Http.Administration;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Tool.RecordFiles;
-using Analytics.Actors.Tool.Terminal;
 using Analytics.Actors.Tool.Topics;
 using static System.FormattableString;
 
@@ -32,7 +30,7 @@ internal static class CodeDownload
             var folders = await WriteProjectAsync(http, listing, folder, cancellation).ConfigureAwait(false);
             var places = listing.Modules.ToDictionary(code => code.Module, code => code.Archive is null ? null : folders[code.Archive]);
             await parse.InvocationConfiguration.Output.WriteLineAsync(view.AsJson(parse)
-                ? Tables.Json(ApiJson.ToObject(new Downloaded(listing.Version, folder, places))!)
+                ? ApiJson.Write(new Downloaded(listing.Version, folder, places))
                 : view.Fit($"Wrote version {listing.Version} to {folder}.{DescribeParts(places)}")).ConfigureAwait(false);
             return CommandRoot.Done;
         });
@@ -81,9 +79,8 @@ internal static class CodeDownload
         return folders;
     }
 
-    private static async Task<CodeListing> ListAsync(HttpClient http, long? version, CancellationToken cancellation) => ApiJson.Read<CodeListing>(
-        await RequireAsync(http, node => node.GetAsync(Invariant($"{CodeDownloadApi.Listing}{(version is null ? "" : "?version=")}{version}"), cancellation))
-            .ConfigureAwait(false));
+    private static Task<CodeListing> ListAsync(HttpClient http, long? version, CancellationToken cancellation) =>
+        RequireAsync(http, node => node.GetAsync(ApiRoutes.Modules.Code.With("version", version), cancellation));
 
     // Returns the folder of each archive. Restored code gets the usual name, because the other archive contains the withdrawn code.
     private static async Task<Dictionary<string, string>> UnpackAsync(HttpClient http, CodeListing listing, string root, CancellationToken cancellation)
@@ -93,7 +90,7 @@ internal static class CodeDownload
         {
             if (hash is null) continue;
             await using var archive = TemporaryFile.Create();
-            await RequireAsync(http, node => node.DownloadAsync($"{CodeDownloadApi.Archives}/{hash}", archive, cancellation)).ConfigureAwait(false);
+            await RequireAsync(http, node => node.DownloadAsync(ApiRoutes.Modules.Download.For(hash), archive, cancellation)).ConfigureAwait(false);
             if (CodeArchive.HashOf(archive) != hash) throw new IOException($"The archive {hash} is damaged in the store. Deploy the code again.");
             folders[hash] = Path.Combine(root, index == 0 ? CodeOptions.DefaultFolder : Invariant($"{CodeOptions.DefaultFolder}-{index + 1}"));
             CodeArchive.Unpack(archive, Directory.CreateDirectory(folders[hash]).FullName, cancellation);

@@ -1,12 +1,10 @@
 using System.CommandLine;
 using System.Net;
-using System.Text.Json.Nodes;
 using Analytics.Actors.Modules.Code;
 using Analytics.Actors.Modules.Code.Archives;
 using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
-using Analytics.Actors.Node.Http;
 using Analytics.Actors.Node.Http.Administration;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Tool.Authoring;
 using Analytics.Actors.Tool.RecordFiles;
 using Analytics.Actors.Tool.Reporting;
@@ -18,7 +16,6 @@ namespace Analytics.Actors.Tool.Cli.Administration.Deploying;
 /// <summary>The commands <c>modules deploy</c> and <c>modules rollback</c>.</summary>
 internal sealed class DeployCommands
 {
-    private const string Root = "/api/v1/modules";
     private const long LargeBytes = 10 << 20;
 
     private static readonly TimeSpan RequestTimeout = NodeRehearsals.Limit + TimeSpan.FromMinutes(1), UploadTimeout = TimeSpan.FromHours(1);
@@ -119,8 +116,8 @@ internal sealed class DeployCommands
         using var http = NodeClient.Connect(parse, ApiView.LoadTimeout);
         using var reason = new StringWriter();
         var node = new NodeClient(http, reason);
-        var response = await node.GetAsync($"{Root}/archives", cancellation).ConfigureAwait(false);
-        if (node.Status is not (HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden)) return (null, (string?)response?["platform"]);
+        var response = await node.GetAsync(ApiRoutes.Modules.UploadLimit, cancellation).ConfigureAwait(false);
+        if (node.Status is not (HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden)) return (null, response?.Platform);
         await parse.InvocationConfiguration.Error.WriteAsync(reason.ToString()).ConfigureAwait(false);
         return (ExitCodeAfterFailure(node), null);
     }
@@ -129,21 +126,21 @@ internal sealed class DeployCommands
         node.Status == HttpStatusCode.NotFound ? throw new BadArgumentsException("Deployments need a node with the role \"api\".")
         : node.WasRefused ? CommandRoot.BadArguments : CommandRoot.Failed;
 
-    private static IEnumerable<string> Describe(JsonNode response, string size)
+    private static IEnumerable<string> Describe(DeployedPlanView response, string size)
     {
-        if (response["conflict"] is { } other)
+        if (response.Conflict is { } other)
             return [$"Nothing was changed, because the current version is {other}. Check \"analytics config show\", and try again."];
         var lines = ConfigCommands.DescribePlan(response);
-        if (IsTrue(response["unchanged"])) return lines.Append($"No changes. Version {response["current"]} has this pipeline and this code.");
-        if (!IsTrue(response["applied"])) return lines.Append($"Nothing was changed. Version {response["current"]} remains active.");
-        var (loaded, absent) = (response["loaded"]!.AsArray().Count, response["absent"]!.AsArray());
-        var what = response["restores"] is { } restores ? $"Version {response["version"]} restores version {restores}" : $"Version {response["version"]}";
+        if (response.Unchanged) return lines.Append($"No changes. Version {response.Current} has this pipeline and this code.");
+        if (!response.Applied) return lines.Append($"Nothing was changed. Version {response.Current} remains active.");
+        var (loaded, absent) = (response.Loaded.Count, response.Absent);
+        var what = response.Restores is { } restores ? $"Version {response.Version} restores version {restores}" : $"Version {response.Version}";
         return
         [
             .. lines,
-            Visible($"{what}: {response["summary"]}{size}. Loaded on {loaded} of {loaded + absent.Count} nodes."),
+            Visible($"{what}: {response.Summary}{size}. Loaded on {loaded} of {loaded + absent.Count} nodes."),
             .. absent.Select(node => Visible($"{node} is not running. It gets the code from the store when it starts.")),
-            .. from restart in ApiJson.ReadAll<NeededRestart>(response["restarts"]?.AsArray())
+            .. from restart in response.Restarts
                group restart.Node by string.Join(", ", restart.Libraries) into nodes
                select Visible($"Warning: The new code runs with the previous native library {nodes.Key}, because a process cannot unload it. "
                    + $"To run the deployed library, restart these nodes one at a time: {string.Join(", ", nodes)}."),
@@ -159,94 +156,95 @@ internal sealed class DeployCommands
         var text = InputFiles.PipelineText(file);
         var (refusal, platform) = await CheckRightAsync(parse, cancellation).ConfigureAwait(false);
         if (refusal is { } refused) return refused;
-        JsonNode? uploaded;
+        ArchiveView? uploaded;
         await using (var archive = Pack(file, platform, review.IsDryRun(parse), error))
         {
             using var http = NodeClient.Connect(parse, UploadTimeout);
             var progress = new ProgressLine(error, context.IsRedrawn, context.Time, lineInterval: TimeSpan.FromSeconds(2));
             using var content = new ArchiveUpload(archive, progress);
             var node = new NodeClient(http, error);
-            uploaded = await node.UploadAsync($"{Root}/archives", content, progress.Clear, cancellation).ConfigureAwait(false);
+            uploaded = await node.UploadAsync(ApiRoutes.Modules.Upload, content, progress.Clear, cancellation).ConfigureAwait(false);
             if (uploaded is null) return ExitCodeAfterFailure(node);
         }
 
-        var body = new JsonObject { ["text"] = text, ["archive"] = $"{uploaded["archive"]}", ["expected"] = expected, ["by"] = parse.GetValue(by) };
-        var size = $" ({ReportFormat.Count((long)Number(uploaded["files"]), "file")}, {ArchiveUpload.Size(Number(uploaded["bytes"]))})";
+        var body = new DeployOrder(text, uploaded.Archive, parse.GetValue(by), parse.GetValue(comment), expected);
+        var size = $" ({ReportFormat.Count(uploaded.Files, "file")}, {ArchiveUpload.Size(uploaded.Bytes)})";
         return await view.WithNodeAsync(parse, async node =>
         {
             var begunAt = context.Time.GetTimestamp();
-            if (await DeploymentWatch.ReadAsync(node, cancellation).ConfigureAwait(false) is null
+            if (await node.GetAsync(ApiRoutes.Modules.Deployment, cancellation).ConfigureAwait(false) is null
                 || await review.RehearseAsync(parse, node, body, cancellation).ConfigureAwait(false) is not { } plan)
                 return ExitCodeAfterFailure(node);
-            var report = plan["rehearsal"] is { } rehearsal ? ApiJson.Read<RehearsalReport>(rehearsal) : null;
             // The plan or the code was refused, or nothing has changed.
-            if (report is null && plan["applied"] is not null)
-                return await FinishAsync(parse, plan, Describe(plan, size), ExitCodeOf(plan)).ConfigureAwait(false);
-            var findings = PlanLines(plan).Concat(report is null ? [] : RehearsalText.Describe(report, context.Time.GetElapsedTime(begunAt)));
-            await PrintAsync(parse, findings, precedesDecision: true).ConfigureAwait(false);
-            if (await review.DecideAsync(parse, plan, report ?? new(), body, parse.GetValue(yes), cancellation).ConfigureAwait(false) is var (line, exitCode))
+            if (plan is DeployedPlanView { Rehearsal: null } ended)
+                return await FinishAsync(parse, ended, Describe(ended, size), ExitCodeOf(ended)).ConfigureAwait(false);
+
+            var rehearsed = plan as DeployedPlanView ?? new DeployedPlanView(new AppliedPlanView(plan));
+            var report = rehearsed.Rehearsal ?? new();
+            var findings = rehearsed.Rehearsal is null ? [] : RehearsalText.Describe(report, context.Time.GetElapsedTime(begunAt));
+            await PrintAsync(parse, ConfigCommands.DescribePlan(plan).Concat(findings), precedesDecision: true).ConfigureAwait(false);
+            if (await review.DecideAsync(parse, plan, report, parse.GetValue(yes), cancellation).ConfigureAwait(false) is var (line, exitCode))
             {
-                (plan["applied"], plan["refused"]) = (false, exitCode != CommandRoot.Done);
-                plan["observations"] = new JsonArray(line);
-                return await FinishAsync(parse, plan, [line], exitCode).ConfigureAwait(false);
+                var declined = new ObservedPlan(rehearsed, [line]) { Refused = exitCode != CommandRoot.Done };
+                return await FinishAsync(parse, declined, [line], exitCode).ConfigureAwait(false);
             }
 
             // The review holds only for the version that it has compared.
-            body["expected"] ??= (long?)plan["current"];
-            return await SwitchAsync(parse, "deploy", body, size, plan, cancellation).ConfigureAwait(false);
+            var order = body with { Expected = expected ?? plan.Current, Accepted = review.AcceptedIn(parse, report) };
+            return await SwitchAsync(parse, ApiRoutes.Modules.Deploy, order, size, rehearsed, cancellation).ConfigureAwait(false);
         }).ConfigureAwait(false);
     }
 
-    private static List<string> PlanLines(JsonNode? plan) => plan?["changes"] is null ? [] : ConfigCommands.DescribePlan(plan);
-
-    private static int ExitCodeOf(JsonNode response) =>
-        IsTrue(response["applied"]) || IsTrue(response["unchanged"]) ? CommandRoot.Done : CommandRoot.BadArguments;
+    private static int ExitCodeOf(DeployedPlanView response) => response.Applied || response.Unchanged ? CommandRoot.Done : CommandRoot.BadArguments;
 
     private async Task<int> RollBackAsync(ParseResult parse, long? version, CancellationToken cancellation)
     {
         using var http = NodeClient.Connect(parse, ApiView.LoadTimeout);
-        var body = new JsonObject { ["version"] = version };
+        var order = new RollbackOrder(version, parse.GetValue(by), parse.GetValue(comment));
         // The rollback itself reports a failure of this request.
-        var path = FormattableString.Invariant($"{Root}/rollback{(version is null ? "" : "?version=")}{version}");
-        if (await new NodeClient(http, TextWriter.Null).GetAsync(path, cancellation).ConfigureAwait(false) is { } plan)
-            await ConfigCommands.AnnounceLossAsync(view, parse, plan, body, parse.GetValue(yes), cancellation).ConfigureAwait(false);
-        return await SwitchAsync(parse, "rollback", body, "", null, cancellation).ConfigureAwait(false);
+        var preview = ApiRoutes.Modules.PlanRollback.With("version", version);
+        if (await new NodeClient(http, TextWriter.Null).GetAsync(preview, cancellation).ConfigureAwait(false) is { } plan)
+        {
+            var announced = await ConfigCommands.AnnounceLossAsync(view, parse, plan, parse.GetValue(yes), cancellation).ConfigureAwait(false);
+            order = order with { Expected = announced };
+        }
+
+        return await SwitchAsync(parse, ApiRoutes.Modules.RollBack, order, "", null, cancellation).ConfigureAwait(false);
     }
 
     /// <param name="plan">The plan that has been printed, with its rehearsal.</param>
-    private Task<int> SwitchAsync(ParseResult parse, string route, JsonObject body, string size, JsonNode? plan, CancellationToken cancellation) =>
-        view.WithNodeAsync(parse, async node =>
+    private Task<int> SwitchAsync<TBody>(
+        ParseResult parse, PostRoute<TBody, DeployedPlanView> route, TBody body, string size, DeployedPlanView? plan, CancellationToken cancellation)
+        where TBody : ApiRequest => view.WithNodeAsync(parse, async node =>
         {
-            (body["by"], body["comment"]) = (parse.GetValue(by), parse.GetValue(comment));
-            if (await DeploymentWatch.ReadAsync(node, cancellation).ConfigureAwait(false) is not { } before
-                || await PostAsync(parse, node, route, body, cancellation).ConfigureAwait(false) is not { } response)
+            if (await node.GetAsync(ApiRoutes.Modules.Deployment, cancellation).ConfigureAwait(false) is not { } before
+                || await PostAsync(parse, node, route, body, cancellation).ConfigureAwait(false) is not { } switched)
                 return ExitCodeAfterFailure(node);
-            if (plan is not null) response["rehearsal"] = plan["rehearsal"]?.DeepClone();
-            await PrintAsync(parse, Describe(response, size).Except(PlanLines(plan))).ConfigureAwait(false);
-            if (!IsTrue(response["applied"])) return await FinishAsync(parse, response, [], ExitCodeOf(response)).ConfigureAwait(false);
-            var watch = new DeploymentWatch(ApiJson.Read<AppliedDeployment>(response), before, context.Time)
-            {
-                AcceptsFailures = body["accepted"] is JsonArray { Count: > 0 },
-            };
+            var response = switched with { Rehearsal = plan?.Rehearsal };
+            await PrintAsync(parse, Describe(response, size).Except(plan is null ? [] : ConfigCommands.DescribePlan(plan))).ConfigureAwait(false);
+            if (!response.Applied) return await FinishAsync(parse, response, [], ExitCodeOf(response)).ConfigureAwait(false);
+
+            var watch = new DeploymentWatch(response, before, context.Time) { AcceptsFailures = body is DeployOrder { Accepted.Count: > 0 } };
             var (lines, isGood) = await watch.RunAsync(node, TimeSpan.FromSeconds(parse.GetValue(wait)), cancellation).ConfigureAwait(false);
-            response["observations"] = ApiJson.ToArray(lines);
-            return await FinishAsync(parse, response, lines.Select(line => Visible(line)), isGood ? CommandRoot.Done : CommandRoot.Failed)
-                .ConfigureAwait(false);
+            var exitCode = isGood ? CommandRoot.Done : CommandRoot.Failed;
+            return await FinishAsync(parse, new ObservedPlan(response, lines), lines.Select(line => Visible(line)), exitCode).ConfigureAwait(false);
         });
 
-    private async Task<int> FinishAsync(ParseResult parse, JsonNode response, IEnumerable<string> lines, int exitCode)
+    private async Task<int> FinishAsync(ParseResult parse, DeployedPlanView response, IEnumerable<string> lines, int exitCode)
     {
         await PrintAsync(parse, lines).ConfigureAwait(false);
-        if (view.AsJson(parse)) await parse.InvocationConfiguration.Output.WriteLineAsync(Json(response)).ConfigureAwait(false);
+        if (view.AsJson(parse)) await parse.InvocationConfiguration.Output.WriteLineAsync(ApiJson.Write(response)).ConfigureAwait(false);
         return exitCode;
     }
 
-    private async Task<JsonNode?> PostAsync(ParseResult parse, NodeClient node, string route, JsonObject body, CancellationToken cancellation)
+    private async Task<DeployedPlanView?> PostAsync<TBody>(
+        ParseResult parse, NodeClient node, PostRoute<TBody, DeployedPlanView> route, TBody body, CancellationToken cancellation)
+        where TBody : ApiRequest
     {
-        JsonNode? response = null;
+        DeployedPlanView? response = null;
         try
         {
-            return response = await node.PostAsync($"{Root}/{route}", body, cancellation).ConfigureAwait(false);
+            return response = await node.PostAsync(route, body, cancellation).ConfigureAwait(false);
         }
         finally
         {
@@ -264,5 +262,14 @@ internal sealed class DeployCommands
         var writer = !view.AsJson(parse) ? parse.InvocationConfiguration.Output : precedesDecision ? parse.InvocationConfiguration.Error : TextWriter.Null;
         foreach (var line in lines) await writer.WriteLineAsync(view.Fit(line)).ConfigureAwait(false);
         await writer.FlushAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>A response, with what the command has found out after it.</summary>
+    private sealed record ObservedPlan : DeployedPlanView
+    {
+        public ObservedPlan(DeployedPlanView plan, List<string> observations)
+            : base(plan) => Observations = observations;
+
+        public List<string> Observations { get; init; }
     }
 }

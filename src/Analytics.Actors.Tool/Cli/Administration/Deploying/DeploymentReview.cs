@@ -1,11 +1,9 @@
 using System.CommandLine;
-using System.Text.Json.Nodes;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting.Rehearsals;
 using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
-using Analytics.Actors.Node.Http;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Tool.Terminal;
-using static Analytics.Actors.Tool.Terminal.Tables;
 
 namespace Analytics.Actors.Tool.Cli.Administration.Deploying;
 
@@ -40,21 +38,20 @@ internal sealed class DeploymentReview
     }
 
     /// <summary>Returns the plan with its rehearsal, or null after a failure, which has been reported.</summary>
-    public async Task<JsonNode?> RehearseAsync(ParseResult parse, NodeClient client, JsonObject body, CancellationToken cancellation)
+    public async Task<PlanView?> RehearseAsync(ParseResult parse, NodeClient client, DeployOrder body, CancellationToken cancellation)
     {
         var error = parse.InvocationConfiguration.Error;
         using var http = NodeClient.Connect(parse, PollTimeout);
-        var path = parse.GetValue(skip) ? ConfigCommands.PlanOnly : "/api/v1/modules/rehearse";
-        var response = client.PostAsync(path, body, cancellation);
+        var response = RequestAsync();
         var progress = new ProgressLine(error, context.IsRedrawn, context.Time);
         // A node that has finished no longer reports its progress.
         Dictionary<string, RehearsalProgress> nodes = [];
         while (await Task.WhenAny(response, Task.Delay(PollInterval, context.Time, default)).ConfigureAwait(false) != response)
         {
-            var current = await DeploymentWatch.ReadAsync(new NodeClient(http, TextWriter.Null), cancellation).ConfigureAwait(false);
+            var current = await new NodeClient(http, TextWriter.Null).GetAsync(ApiRoutes.Modules.Deployment, cancellation).ConfigureAwait(false);
             foreach (var node in current?.Nodes ?? [])
             {
-                if (node.Rehearsals.FirstOrDefault(one => one.Archive == $"{body["archive"]}") is { } found) nodes[node.Node] = found;
+                if (node.Rehearsals.FirstOrDefault(one => one.Archive == body.Archive) is { } found) nodes[node.Node] = found;
             }
 
             progress.Report(() => nodes.Count == 0 ? "Rehearsing: loading the code."
@@ -66,17 +63,25 @@ internal sealed class DeploymentReview
         if (client.WasRefused) return null;
         await error.WriteLineAsync("Nothing was deployed. If a node has stopped, check in its log whether the new code was the cause.").ConfigureAwait(false);
         return null;
+
+        async Task<PlanView?> RequestAsync() => parse.GetValue(skip)
+            ? await client.PostAsync(ConfigCommands.PlanOnly, new PipelineOrder(body.Text), cancellation).ConfigureAwait(false)
+            : await client.PostAsync(ApiRoutes.Modules.Rehearse, body, cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Returns the last line and the exit code, or null if the deployment continues. It adds accepted failures to the request.</summary>
+    /// <summary>Returns the ids of the errors that the user accepts.</summary>
+    public List<string>? AcceptedIn(ParseResult parse, RehearsalReport report) =>
+        parse.GetValue(accept) ? [.. report.Modules.SelectMany(module => module.Errors).Select(one => one.Id)] : null;
+
+    /// <summary>Returns the last line and the exit code, or null if the deployment continues.</summary>
     public async Task<(string Line, int ExitCode)?> DecideAsync(
-        ParseResult parse, JsonNode plan, RehearsalReport report, JsonObject body, bool isConfirmed, CancellationToken cancellation)
+        ParseResult parse, PlanView plan, RehearsalReport report, bool isConfirmed, CancellationToken cancellation)
     {
         var advice = RehearsalText.DebugAdvice(report);
-        if (parse.GetValue(accept)) body["accepted"] = ApiJson.ToArray(report.Modules.SelectMany(module => module.Errors).Select(one => one.Id));
-        else if (report.HasFailures) return ($"Not deployed, because stations fail that succeed with the current version.{advice}", CommandRoot.BadArguments);
+        if (report.HasFailures && !parse.GetValue(accept))
+            return ($"Not deployed, because stations fail that succeed with the current version.{advice}", CommandRoot.BadArguments);
 
-        var isDestructive = (plan["changes"]?.AsArray() ?? []).Any(change => IsTrue(change!["destructive"]));
+        var isDestructive = plan.Changes.Any(change => change.Destructive);
         var concern = string.Join(
             " and ", new[] { report.IsSuspicious ? "suspicious differences" : null, isDestructive ? "destructive changes" : null }.OfType<string>());
         var canAsk = context.IsInteractive && !parse.GetValue(dryRun);

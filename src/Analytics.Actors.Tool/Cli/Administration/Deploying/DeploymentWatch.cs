@@ -1,5 +1,4 @@
-using Analytics.Actors.Node.Http;
-using Analytics.Actors.Node.Http.Administration;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Tool.Reporting;
 using static Analytics.Actors.Tool.Terminal.Tables;
 
@@ -7,7 +6,7 @@ namespace Analytics.Actors.Tool.Cli.Administration.Deploying;
 
 /// <summary>Watches the cluster after a deployment, and says what it has seen. The cluster does not depend on it.</summary>
 /// <param name="before">The state before the deployment.</param>
-internal sealed class DeploymentWatch(AppliedDeployment applied, DeploymentView before, TimeProvider time)
+internal sealed class DeploymentWatch(DeployedPlanView applied, DeploymentView before, TimeProvider time)
 {
     // Stations that failed with the previous code do not count against the new code.
     private const double FailedShareTolerance = 0.05;
@@ -46,17 +45,13 @@ internal sealed class DeploymentWatch(AppliedDeployment applied, DeploymentView 
     // A node that is behind reports on other code.
     private IEnumerable<NodeDeploymentView> Current => State.Nodes.Where(node => node.Version >= State.Version);
 
-    /// <summary>Returns null after a failure, which the client has reported.</summary>
-    public static async Task<DeploymentView?> ReadAsync(NodeClient node, CancellationToken cancellation) =>
-        await node.GetAsync(DeploymentView.Route, cancellation).ConfigureAwait(false) is { } json ? ApiJson.Read<DeploymentView>(json) : null;
-
     /// <returns>The observations, and whether the deployed code runs on all nodes without a known problem.</returns>
     public async Task<(List<string> Lines, bool IsGood)> RunAsync(NodeClient node, TimeSpan limit, CancellationToken cancellation)
     {
         var begun = time.GetTimestamp();
         for (long? settledAt = null; ; await Task.Delay(PollInterval, time, cancellation).ConfigureAwait(false))
         {
-            latest = await ReadAsync(node, cancellation).ConfigureAwait(false);
+            latest = await node.GetAsync(ApiRoutes.Modules.Deployment, cancellation).ConfigureAwait(false);
             if (latest is null)
                 return ([$"Version {applied.Version} was stored, but the node no longer responds. The new code may have crashed it. Check its log."], false);
             if (State.DeployedVersion != applied.DeployedVersion)
@@ -157,8 +152,3 @@ internal sealed class DeploymentWatch(AppliedDeployment applied, DeploymentView 
         return now < then ? now : now - then;
     });
 }
-
-/// <summary>The response to an applied deployment or rollback, with only the fields that the watch reads.</summary>
-/// <param name="Changed">The modules whose version has changed.</param>
-/// <param name="Loaded">The nodes that have loaded the code.</param>
-internal sealed record AppliedDeployment(long Version, long DeployedVersion, IReadOnlyList<string> Changed, IReadOnlyList<string> Loaded);

@@ -2,7 +2,7 @@ using System.Text.Json;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Hosting.Rehearsals;
 using Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
-using Analytics.Actors.Node.Http;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Tool.Cli.Administration.Deploying;
 
 namespace Analytics.Actors.Tests.Node.Hosting.Rehearsals;
@@ -181,7 +181,7 @@ public sealed class RehearsalTests
         foreach (var own in Enumerable.Range(0, stations).GroupBy(station => station % nodes, station => $"{station}"))
         {
             var report = await new Rehearsal(new Version(current, time), new Version(next, time), ["m"], time).RunAsync([.. own], ReadAsync, default);
-            reports.Add(ApiJson.Read<RehearsalReport>(ApiJson.ToObject(report)));
+            reports.Add(ApiJson.Read<RehearsalReport>(ApiJson.Write(report)));
         }
 
         return RehearsalReport.Merge(reports);

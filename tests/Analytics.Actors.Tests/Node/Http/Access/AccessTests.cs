@@ -6,6 +6,7 @@ using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Http;
 using Analytics.Actors.Node.Http.Access;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Http.Peers;
 using Analytics.Actors.Tool.Cli;
 using Analytics.Actors.Tool.Cli.Administration;
@@ -76,7 +77,7 @@ public sealed class AccessTests : IDisposable
                 var path = route.RoutePattern.RawText!.Replace("{id}", "1-1", StringComparison.Ordinal).Replace("{**id}", "17", StringComparison.Ordinal);
                 var method = route.Metadata.GetMetadata<HttpMethodMetadata>().ShouldNotBeNull(path).HttpMethods.ShouldHaveSingleItem();
                 route.Metadata.GetMetadata<RequiredRight>()
-                    .ShouldNotBeNull($"{method} {path} says nothing of the right that it needs: add .Needs(Right.Read) or .Needs(Right.Steer)");
+                    .ShouldNotBeNull($"{method} {path} says nothing of the right that it needs: declare it in ApiRoutes");
                 var needed = OpenRoutes.Contains(path) || path.EndsWith(".js", StringComparison.Ordinal) ? (Right?)null : method == "GET" || ReadByPost.Contains(path) ? Right.Read : Right.Steer;
                 if (DeployRoutes.Contains(path) || (path is "/api/v1/modules/prepare" or "/api/v1/modules/compare" && name != "the cluster's token")) needed = Right.Deploy;
                 var what = $"{method} {path} by {name}";
@@ -160,7 +161,7 @@ public sealed class AccessTests : IDisposable
         var crashed = new NodeEntry("crashed", "s", $"{node.Server.Address}", "1", ["api"], NodeState.Running, 1, 0, default, 0);
         NodeRow[] rows = [new(crashed, 20_000), new(crashed with { Node = "new", StartedMs = 2 }, 0)];
         using var peers = new NodePeers("own", new AccessOptions { ClusterToken = new SecretText(ClusterToken) }, () => rows, new LogLines(), Waiting.Timeout);
-        var (responses, silent) = await peers.AskAllAsync("/health", _ => true, default);
+        var (responses, silent) = await peers.AskAllAsync(ApiRoutes.Health.Report, default);
         responses.ShouldHaveSingleItem().Node.ShouldBe("new");
         silent.ShouldHaveSingleItem().Entry.ShouldBe(crashed);
     }
@@ -176,7 +177,7 @@ public sealed class AccessTests : IDisposable
             var entry = new NodeEntry("node-9", "s", $"{node.Server.Address}", "1", ["api"], NodeState.Running, 0, 0, default, 0);
             var access = new AccessOptions { ClusterToken = token is null ? null : new SecretText(token), ClusterCa = ca };
             using var peers = new NodePeers("node-8", access, () => [new NodeRow(entry, 0)], log, Waiting.Timeout);
-            return (await peers.SendAsync("node-9", HttpMethod.Get, "/health", null, Waiting.Timeout, default))?.Status;
+            return (await peers.GetAsync("node-9", ApiRoutes.Health.Report, Waiting.Timeout, default))?.Status;
         }
 
         (await AskAsync(ClusterToken, authority.Pem)).ShouldBe(200);
@@ -192,7 +193,7 @@ public sealed class AccessTests : IDisposable
         {
             using var error = new StringWriter();
             using var http = NodeClient.Connect(node.Address, token, ca, client, client is null ? null : key, Waiting.Timeout);
-            return (await new NodeClient(http, error).GetAsync("/health", default) is not null, error.ToString());
+            return (await new NodeClient(http, error).GetAsync(ApiRoutes.Health.Report, default) is not null, error.ToString());
         }
 
         (await RunCommandAsync(ReadToken, authority.Pem, null)).ShouldBe((true, ""));
@@ -203,7 +204,7 @@ public sealed class AccessTests : IDisposable
         (await RunCommandAsync(ReadToken, other.Pem, null)).Error.ShouldNotContain("inner exception");
         using var plain = NodeClient.Connect(node.Address, null, null, null, null, Waiting.Timeout);
         using var errors = new StringWriter();
-        (await new NodeClient(plain, errors).GetAsync("/health", default)).ShouldBeNull();
+        (await new NodeClient(plain, errors).GetAsync(ApiRoutes.Health.Report, default)).ShouldBeNull();
         errors.ToString().ShouldContain($"Try --address https://{node.Address}, and add --ca FILE");
         Should.Throw<BadArgumentsException>(() =>
             NodeClient.Connect(node.Address, "secret", null, null, null, TimeSpan.FromSeconds(1))).Message.ShouldNotContain("secret");

@@ -5,6 +5,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Http.Access;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Tool.Cli.Administration;
 using Microsoft.Extensions.Primitives;
 
@@ -170,7 +171,7 @@ public sealed class JwtTests : IDisposable
         {
             using var error = new StringWriter();
             using var http = NodeClient.Connect(node.Address, token, null, null, null, Waiting.Timeout);
-            return (await new NodeClient(http, error).GetAsync("/api/v1", default) is not null, error.ToString());
+            return (await new NodeClient(http, error).GetAsync(ApiRoutes.Discovery.Contents, default) is not null, error.ToString());
         }
 
         var groups = new JsonArray([.. Enumerable.Range(0, 100).Select(number => (JsonNode)$"a group with a long name, number {number}")]);

@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
-using Analytics.Actors.Node.Http;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Http.Fleet;
-using Analytics.Actors.Node.Http.Monitoring;
 
 namespace Analytics.Actors.Tests.Node.Http.Fleet;
 
@@ -23,7 +22,7 @@ public sealed class FleetFreshnessTests
         {
             ["topic"] = "frames", ["lag"] = lag, ["delay_ms"] = delayMs, ["newest"] = NowMs - ageMinutes * MinuteMs, ["replaying"] = isReplaying,
         };
-        var shard = ApiJson.Read<ShardView>(new JsonObject { ["lag"] = 50_000L, ["ocpp_sources"] = new JsonArray(source) });
+        var shard = ApiJson.Read<ShardView>(new JsonObject { ["lag"] = 50_000L, ["ocpp_sources"] = new JsonArray(source) }.ToJsonString());
 
         var freshness = new FleetFreshness(NowMs, [], [.. SourceFreshness.Read(shard, ["frames"])]);
 
@@ -34,7 +33,7 @@ public sealed class FleetFreshnessTests
 
     [Fact]
     public void The_whole_lag_counts_for_a_node_of_an_earlier_release() =>
-        SourceFreshness.Read(ApiJson.Read<ShardView>(new JsonObject { ["lag"] = 5_000L }), ["frames"]).ShouldHaveSingleItem().Lag.ShouldBe(5_000);
+        SourceFreshness.Read(ApiJson.Read<ShardView>(new JsonObject { ["lag"] = 5_000L }.ToJsonString()), ["frames"]).ShouldHaveSingleItem().Lag.ShouldBe(5_000);
 
     [Theory]
     [InlineData(1, true, true)]

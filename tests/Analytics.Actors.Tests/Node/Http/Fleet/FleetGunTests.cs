@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Analytics.Actors.Charging.Uptime;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Times;
+using Analytics.Actors.Node.Http.Contract;
 using Analytics.Actors.Node.Http.Fleet;
 using Analytics.Actors.Tests.Core.Pipeline;
 using Analytics.Actors.Tool.Cli.Administration;
@@ -143,10 +144,10 @@ public sealed class FleetGunTests
         foreach (var views in new[] { sources, [sources[2], sources[1], sources[0]] })
         {
             var station = StationReliability.Of("CP1", 0, views, UptimePolicy.Default, WindowOf, Period.UntilMs)!;
-            var gun = station["guns"]!.AsArray().ShouldHaveSingleItem()!;
-            ((string?)gun["state"], (double)gun["uptime"]!, (long)gun["attempts"]!).ShouldBe((state, uptime, 4));
-            gun["timeline"]!.AsArray().Count.ShouldBe(current.Split(' ').Length);
-            ((string?)station["time_zone"]).ShouldBe(Views.Clock.Text);
+            var gun = station.Guns.ShouldHaveSingleItem();
+            (gun.State, gun.Uptime, gun.Attempts).ShouldBe((state, uptime, 4));
+            gun.Timeline!.Count.ShouldBe(current.Split(' ').Length);
+            station.TimeZone.ShouldBe(Views.Clock.Text);
         }
     }
 
@@ -173,8 +174,8 @@ public sealed class FleetGunTests
     public void A_mostly_unknown_gun_gets_no_plain_percentage(string states, string text)
     {
         var station = Station(Timeline(Period.UntilMs - 4 * HourMs, states));
-        ((bool)station["guns"]![0]!["mostly_unknown"]!).ShouldBe(text != "50.00%");
-        FleetText.Cells(station, station).ElementAt(2).ShouldBe(text);
+        station.Guns[0].MostlyUnknown.ShouldBe(text != "50.00%");
+        FleetText.Cells(station, station.Time).ElementAt(2).ShouldBe(text);
         FleetText.Station(station).First().Table.ShouldContain(text);
     }
 
@@ -195,7 +196,7 @@ public sealed class FleetGunTests
             new GunAvailability { Gun = "A/1", Charger = "A", Intervals = { intervals } },
             new GunAvailability { Gun = "A/2", Charger = "A", Intervals = { intervals }, Basis = basis },
             new GunAvailability { Gun = "B/1", Charger = "B", Intervals = { intervals } });
-        station["chargers"]!.ToJsonString().ShouldBe(JsonNode.Parse($$"""
+        ApiJson.Write(station.Chargers!).ShouldBe(JsonNode.Parse($$"""
             [{"charger": "A", "offline_after_ms": 660000, "offline_after_source": "observed",
               "warnings": [{"kind": "boot-loop", "time": {{Period.FromMs - HourMs}} }]},
              {"charger": "B", "offline_after_ms": null, "offline_after_source": null, "warnings": []}]
@@ -211,7 +212,7 @@ public sealed class FleetGunTests
     private static (long Up, long Down, long Unknown) HoursOf(UptimeDurations time) =>
         ((time.ObservedMs - time.DownMs - time.UnknownMs) / HourMs, time.DownMs / HourMs, time.UnknownMs / HourMs);
 
-    private static JsonObject Station(params GunAvailability[] guns) =>
+    private static FleetStationView Station(params GunAvailability[] guns) =>
         StationReliability.Of("site", 0, [Views], UptimePolicy.Default, _ => new CapturedGuns(guns, [], []), Period.UntilMs)!;
 
     // Each state lasts an hour. "Online" is the unknown state of a charger that has reported no status.

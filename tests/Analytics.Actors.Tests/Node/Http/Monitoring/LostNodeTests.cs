@@ -2,7 +2,6 @@ using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Engine.Cluster;
 using Analytics.Actors.Kafka.Embedded;
-using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Tests.Tool.Cli;
 
 namespace Analytics.Actors.Tests.Node.Http.Monitoring;
@@ -47,8 +46,9 @@ public sealed class LostNodeTests : IAsyncLifetime
     {
         var store = node.Host.Context.Dependencies.Store;
         var own = node.Host.Connections!.Registrar.Member;
-        var step = new ActivityBucket { StartMs = DateTimeOffset.UtcNow.AddMinutes(-5).ToUnixTimeMilliseconds(), Records = 7 };
-        await store.SaveActivityAsync("crashed", [(step.StartMs, step.ToJson().ToJsonString())], 0, default);
+        var startMs = DateTimeOffset.UtcNow.AddMinutes(-5).ToUnixTimeMilliseconds();
+        var stored = $$"""{"time":{{startMs}},"records":7,"answers":0,"results":0,"errors":0,"dead_letters":0,"waited_ms":0,"longest_ms":0}""";
+        await store.SaveActivityAsync("crashed", [(startMs, stored)], 0, default);
         var entry = new NodeEntry("crashed", "crashed", "", "", [], NodeState.Running, 0, Shards: 3, new NodeLoad(5, 1, 0.5, 100), 1);
         await store.RegisterAsync(entry with { Member = own with { Address = "", Certificate = "" } }, default);
 
