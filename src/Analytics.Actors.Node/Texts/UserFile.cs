@@ -85,17 +85,18 @@ internal static class UserFile
     private static string Clean(string decoded, Encoding encoding, int linesBefore)
     {
         var text = WithPlainLines(decoded);
-        var index = text.AsSpan().IndexOfAny(InvalidCharactersOf(encoding));
+        var endsInHalfCharacter = encoding is UnicodeEncoding or UTF32Encoding && text.EndsWith('\uFFFD');
+        var index = endsInHalfCharacter ? text.Length - 1 : text.AsSpan().IndexOfAny(InvalidCharactersOf(encoding));
         if (index < 0) return text;
         var before = text.AsSpan(0, index);
         var problem = $"the text is not {encoding.WebName.ToUpperInvariant()}. The file has another encoding, is truncated, or is not a text file";
         throw new NotReadableException(linesBefore + before.Count('\n') + 1, index - before.LastIndexOf('\n'), problem) { IsOfEncoding = true };
     }
 
-    // NUL comes from binary data, or from UTF-16 without a byte order mark. The encoding that a byte order mark selects has the standard replacement
-    // character. A single-byte code page turns the bytes that it does not assign into control characters.
+    // NUL comes from binary data, or from UTF-16 without a byte order mark. If a byte order mark overrides the named encoding with UTF-8, the decoder has
+    // the standard replacement character. A single-byte code page turns the bytes that it does not assign into control characters.
     private static SearchValues<char> InvalidCharactersOf(Encoding encoding) =>
-        !encoding.DecoderFallback.Equals(Marking) ? InvalidAfterMark : encoding.IsSingleByte ? InvalidInCodePage : Invalid;
+        encoding is UTF8Encoding && !encoding.DecoderFallback.Equals(Marking) ? InvalidAfterMark : encoding.IsSingleByte ? InvalidInCodePage : Invalid;
 
     private static string WithPlainLines(string text)
     {

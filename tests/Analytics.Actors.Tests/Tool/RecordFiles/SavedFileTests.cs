@@ -69,9 +69,11 @@ public sealed class SavedFileTests : IDisposable
     public async Task A_byte_order_mark_takes_precedence_over_the_named_encoding() =>
         (await Traced(Saved(Record(0, "深圳站"), "utf-8 bom"), "--encoding", "gbk")).ShouldBe(["深圳站"]);
 
-    [Fact]
-    public async Task A_replacement_character_in_UTF8_is_text() =>
-        (await Traced(Saved(Record(0, "S1").Replace("power", "p\uFFFD\": 0, \"power", StringComparison.Ordinal), "utf-8 bom"))).ShouldBe(["S1"]);
+    [Theory]
+    [InlineData("utf-8 bom")]
+    [InlineData("utf-16 bom")]
+    public async Task A_replacement_character_is_text(string encoding) =>
+        (await Traced(Saved(Record(0, "S1").Replace("power", "p\uFFFD\": 0, \"power", StringComparison.Ordinal), encoding))).ShouldBe(["S1"]);
 
     [Fact]
     public async Task A_wrong_encoding_name_is_refused()
