@@ -10,7 +10,8 @@ internal static class ApiDocument
 {
     public static void Map(IEndpointRouteBuilder routes)
     {
-        routes.Serve(ApiRoutes.Discovery.Contents, _ => Task.FromResult(Contents(JsonNode.Parse(Read())!)));
+        var contents = new Lazy<List<PathView>>(() => Contents(JsonNode.Parse(Read())!));
+        routes.Serve(ApiRoutes.Discovery.Contents, _ => Task.FromResult(contents.Value));
         routes.ServeResult(ApiRoutes.Discovery.Document, _ => Task.FromResult(JsonResponses.Text(Read())));
     }
 

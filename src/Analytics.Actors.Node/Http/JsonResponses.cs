@@ -24,8 +24,6 @@ internal static class JsonResponses
 {
     private const string ContentType = "application/json; charset=utf-8";
 
-    // Ids and payloads contain user text, which should stay readable. Relaxed escaping is safe, because the content type is not HTML.
-
     /// <summary>Returns a response with a record or a list of the API.</summary>
     public static IResult Json(object body, int status = StatusCodes.Status200OK) => Results.Json(body, ApiJson.Options, ContentType, status);
 

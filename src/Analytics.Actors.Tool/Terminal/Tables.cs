@@ -95,8 +95,6 @@ internal static class Tables
     public static double Number(JsonNode? value) =>
         value?.GetValueKind() == JsonValueKind.Number ? double.Parse(value.ToJsonString(), CultureInfo.InvariantCulture) : 0;
 
-    public static bool IsTrue(JsonNode? value) => value?.GetValueKind() == JsonValueKind.True;
-
     /// <summary>Formats a time in Unix milliseconds as UTC. A number from a record that is not a valid time is printed unchanged.</summary>
     public static string Time(long? ms) => ms is { } time ? RecordTimestamp.Format(time) : "-";
 

@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using System.Text.Json;
+using System.Text.Json.Serialization;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Modules.Code;
@@ -10,7 +12,12 @@ using Analytics.Actors.Node.Modules;
 namespace Analytics.Actors.Node.Hosting.Rehearsals;
 
 /// <summary>How many of its stations a node has rehearsed.</summary>
-internal sealed record RehearsalProgress(string? Archive, int Done, int Planned);
+internal sealed record RehearsalProgress(string? Archive, int Done, int Planned)
+{
+    /// <summary>The fields that only a later release knows. The API passes them on.</summary>
+    [JsonExtensionData]
+    public Dictionary<string, JsonElement>? UnknownFields { get; set; }
+}
 
 /// <summary>Runs the rehearsals of one node. A rehearsal stores nothing, and its workers stop before its task ends.</summary>
 internal sealed class RehearsalService(NodeContext node, SupervisedPool? pool)

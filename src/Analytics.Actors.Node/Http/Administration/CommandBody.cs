@@ -45,6 +45,9 @@ internal static class CommandBody
     /// <summary>Returns the author of a command in which <c>by</c> is optional, including the authenticated name.</summary>
     public static string AuthorOrSomebody(HttpRequest request, string? by) => Caller.Of(request.HttpContext).Sign(Text(by, "by", "somebody"));
 
+    public static (string By, string Comment) AuthorOf(HttpRequest request, string? by, string? comment) =>
+        (AuthorOrSomebody(request, by), Text(comment, "comment"));
+
     /// <summary>Returns the author of a command that requires one, including the authenticated name.</summary>
     public static string Author(HttpRequest request, string by)
     {

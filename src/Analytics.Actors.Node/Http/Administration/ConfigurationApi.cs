@@ -28,6 +28,8 @@ internal static class ConfigurationApi
         routes.Serve(ApiRoutes.Configuration.Plan, async (request, body) =>
         {
             var cancellation = request.HttpContext.RequestAborted;
+            // A command plans first, so it learns of an invalid author or comment before it asks for confirmation.
+            _ = CommandBody.AuthorOf(request, body.By, body.Comment);
             var planned = await Service(admin).PlanAsync(body.Text, cancellation);
             // Loading code executes it, so a read-only caller gets the plan without the code check.
             var mayLoad = Caller.Of(request.HttpContext).Right >= Right.Steer && request.Query["code"] != "false";
@@ -36,7 +38,7 @@ internal static class ConfigurationApi
         routes.Serve(ApiRoutes.Configuration.Apply, async (request, body) =>
         {
             var cancellation = request.HttpContext.RequestAborted;
-            var (by, comment) = (CommandBody.AuthorOrSomebody(request, body.By), CommandBody.Text(body.Comment, "comment"));
+            var (by, comment) = CommandBody.AuthorOf(request, body.By, body.Comment);
             var planned = await CheckCodeAsync(node, peers, body.Text, await Service(admin).PlanAsync(body.Text, cancellation), prepares: true, cancellation);
             if (planned.IsRefused) return Applied(new AppliedConfiguration(planned, null, null, []));
             // The check of deployed code does not hold for another deployment.

@@ -74,7 +74,9 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
     private async Task<DeployedPlanView> DeployAsync(HttpRequest request, DeployOrder order, bool isRehearsal)
     {
         var cancellation = request.HttpContext.RequestAborted;
-        var (archive, author, accepted) = (CodePreparation.HashIn(order.Archive), AuthorOf(request, order.By, order.Comment), order.Accepted ?? []);
+        var archive = CodePreparation.HashIn(order.Archive);
+        var author = CommandBody.AuthorOf(request, order.By, order.Comment);
+        var accepted = order.Accepted ?? [];
         if (accepted.Any(id => id is null || id.Any(c => c <= ' '))) throw CommandBody.Refused("accepted: must be a list of error ids from a rehearsal");
         var candidate = await Admin.Deployments.ForDeploymentAsync(order.Text, archive, cancellation) with { Accepted = accepted };
         return await RunAsync(candidate, order.Expected ?? candidate.Current.Number, author, isRehearsal, cancellation);
@@ -89,7 +91,7 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
     private async Task<DeployedPlanView> RollBackAsync(HttpRequest request, RollbackOrder order)
     {
         if (order.Version <= 0) throw CommandBody.Refused($"version: value {order.Version}: must be a positive integer");
-        var author = AuthorOf(request, order.By, order.Comment);
+        var author = CommandBody.AuthorOf(request, order.By, order.Comment);
         var candidate = await Admin.Deployments.ForRollbackAsync(order.Version, request.HttpContext.RequestAborted);
         return await RunAsync(candidate, order.Expected ?? candidate.Current.Number, author, isRehearsal: false, request.HttpContext.RequestAborted);
     }
@@ -140,9 +142,6 @@ internal sealed class DeploymentApi(NodeFacade node, NodePeers peers)
             // The caller must learn the outcome of the deployment. The next upload removes the archives.
         }
     }
-
-    private static (string By, string Comment) AuthorOf(HttpRequest request, string? by, string? comment) =>
-        (CommandBody.AuthorOrSomebody(request, by), CommandBody.Text(comment, "comment"));
 
     private NodeDeploymentView DescribeNode()
     {

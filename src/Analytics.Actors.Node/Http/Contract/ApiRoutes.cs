@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Modules.Code.Archives;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Hosting.Diagnostics;
 using static Analytics.Actors.Node.Http.Contract.ApiParameters;
 
 namespace Analytics.Actors.Node.Http.Contract;
@@ -323,7 +324,7 @@ internal static class ApiRoutes
         public static readonly GetRoute<ProblemsView> Problems = new(
             "/api/v1/problems", Right.Read, "List the latest problems, newest first, with a count per kind.")
         {
-            Parameters = [Scope], Limit = new(100, 500),
+            Parameters = [Scope], Limit = new(100, RecentProblems.Kept),
         };
     }
 

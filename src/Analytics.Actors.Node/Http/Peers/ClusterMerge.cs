@@ -23,7 +23,7 @@ internal static class ClusterMerge
     [
         .. from alike in responses.Items().GroupBy(module => module.Module)
            let scores = alike.Select(module => module.Scores).OfType<ScoresView>().ToList()
-           select Sum(alike) with
+           select Sum(alike.Select(module => module with { Scores = null })) with
            {
                Installed = alike.All(module => module.Installed),
                Failing = [.. alike.SelectMany(module => module.Failing).OrderByDescending(call => call.Time)],
@@ -79,7 +79,7 @@ internal static class ClusterMerge
     {
         (JsonObject first, JsonObject second) => new JsonObject(
             first.Concat(second).Select(field => field.Key).Distinct().Select(name => KeyValuePair.Create(name, Add(first[name], second[name])))),
-        _ when sum?.GetValueKind() == JsonValueKind.Number && more?.GetValueKind() == JsonValueKind.Number => (decimal)sum + (decimal)more,
+        (JsonValue first, JsonValue second) when first.TryGetValue(out decimal one) && second.TryGetValue(out decimal other) => one + other,
         _ => (sum ?? more)?.DeepClone(),
     };
 }

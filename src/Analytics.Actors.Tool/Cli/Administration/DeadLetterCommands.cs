@@ -200,7 +200,7 @@ internal sealed class DeadLetterCommands(CliContext context)
             [
                 Text(deadLetter.Id), FormatTime(deadLetter.Timestamp), Text(deadLetter.State), Text(deadLetter.Topic),
                 $"{deadLetter.Partition}:{deadLetter.Offset}.{deadLetter.Index}",
-                Text(deadLetter.Station), Text(deadLetter.Reason), $"{deadLetter.Detail}",
+                Text(deadLetter.Station), Text(deadLetter.Reason), deadLetter.Detail,
             ]))
         + (deadLetters.Count == limit ? $"\nTo list older dead letters, add --after {deadLetters[^1].Id}" : "");
 
@@ -216,13 +216,13 @@ internal sealed class DeadLetterCommands(CliContext context)
         if (deadLetter.Station is { } station) Line("station", Visible(Text(station)));
         Line("reason", $"{deadLetter.Reason}: {Visible(Text(deadLetter.Detail))}");
         Line("written", FormatTime(deadLetter.Timestamp));
-        if (deadLetter.ReplayOf is { } replayed) Line("replay of", $"{replayed}");
+        if (deadLetter.ReplayOf is { } replayed) Line("replay of", replayed);
         Line("replay", deadLetter.NotReplayable is { } why ? $"cannot be replayed: {why}" : "possible");
         if (deadLetter.Module is { } module)
         {
             if (deadLetter.Input is not { } input) return $"{text}calls      {deadLetter.Calls}";
-            if (deadLetter.Version is { } version) Line("version", Visible($"{version}"));
-            if (deadLetter.BatchId is { } batch) Line("batch", Visible($"{batch}"));
+            if (deadLetter.Version is { } version) Line("version", Visible(version));
+            if (deadLetter.BatchId is { } batch) Line("batch", Visible(batch));
             if (deadLetter.Causes is { Count: > 0 } causes) Line("caused by", string.Join(", ", causes));
             if (deadLetter.Snapshot is not null) Line("debug", HelpText.AsTyped($"analytics modules try {module} --dead-letter {deadLetter.Id}"));
             var title = deadLetter.Snapshot is null ? "Input, without the result of the failed dependency" : "Input";

@@ -62,7 +62,7 @@ internal sealed class ModuleCommands(CliContext context)
     {
         var lines = modules.SelectMany(WithHandler).ToList();
         var problems = lines.SelectMany(
-            module => OutagesOf(module).Select(outage => outage.Text).Concat(module.RolledBack is { } notice ? [$"{notice}"] : [])
+            module => OutagesOf(module).Select(outage => outage.Text).Concat(module.RolledBack is { } notice ? [notice] : [])
                 .Concat((module.Problems ?? []).Select(problem => $"{module.Module} on {problem}"))).ToList();
         var table = Render(
             ["module", "state", "code…", "?version…", "?>processes", "?>memory", ">calls", ">errors", "?>running", "?>waiting", ">mean"],

@@ -37,6 +37,14 @@ public class ClusterMergeTests
     }
 
     [Fact]
+    public void Scores_of_any_size_are_merged()
+    {
+        const string Module = """[{"module":"a","failing":[],"later":1e90,"scores":{"since":1,"count":1,"mae":1e90}}]""";
+
+        ClusterMerge.Modules(Of<List<ModuleView>>(Module, Module)).ShouldHaveSingleItem().Scores!.Mae.ShouldBe(1e90);
+    }
+
+    [Fact]
     public void Steps_of_one_time_are_summed_except_for_the_longest_wait()
     {
         static StepView Step(long time, long waitedMs) => new(time, 1, 0, 0, 0, 0, waitedMs, waitedMs, 0, "n0");

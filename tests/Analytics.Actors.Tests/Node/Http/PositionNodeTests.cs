@@ -166,7 +166,12 @@ public sealed class PositionNodeTests : IDisposable
             ("""{"topic": "SCHEDULE-DEVICE-METER", "to": "yesterday", "partition": 0}""", HttpStatusCode.BadRequest, "earliest, latest, or a timestamp"),
             ("""{"topic": "SCHEDULE-DEVICE-METER", "to": "latest"}""", HttpStatusCode.BadRequest, "NUMBER or \"all\""),
             ("""{"topic": "SCHEDULE-DEVICE-METER", "to": "latest", "partition": 2}""", HttpStatusCode.BadRequest, "partitions are 0 to 1"),
-            ("""{"topic": "SCHEDULE-DEVICE-METER"}""", HttpStatusCode.BadRequest, "\"to\": POSITION"),
+            ("""{"topic": "SCHEDULE-DEVICE-METER"}""", HttpStatusCode.BadRequest, "partition: is required"),
+            ("""{"topic": "SCHEDULE-DEVICE-METER", "partition": 0}""", HttpStatusCode.BadRequest, "to: is required"),
+            ("""{"topic": "SCHEDULE-DEVICE-METER", "to": "latest", "partition": true}""", HttpStatusCode.BadRequest, "partition: must be a number or"),
+            ("""{"topic": "SCHEDULE-DEVICE-METER", "to": "latest", "partition": "one"}""", HttpStatusCode.BadRequest, "partition: must be a number or"),
+            ("""{"topic": 5, "to": "latest", "partition": 0}""", HttpStatusCode.BadRequest, "topic: must be a string"),
+            ("""{"topic": "A", "topic": "B", "to": "latest", "partition": 0}""", HttpStatusCode.BadRequest, "must be"),
             ("[1]", HttpStatusCode.BadRequest, "must be"),
             ("{", HttpStatusCode.BadRequest, "must be"),
         })

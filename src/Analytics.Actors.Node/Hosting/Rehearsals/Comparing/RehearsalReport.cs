@@ -1,3 +1,6 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
 namespace Analytics.Actors.Node.Hosting.Rehearsals.Comparing;
 
 /// <summary>The result of a rehearsal on one node or in the whole cluster.</summary>
@@ -21,6 +24,10 @@ internal sealed record RehearsalReport
 
     /// <summary>The lossy conversions of the new code. One is known if the current code has it too.</summary>
     public IReadOnlyList<RehearsedLoss> Losses { get; init; } = [];
+
+    /// <summary>The fields that only a later release knows. The API passes them on.</summary>
+    [JsonExtensionData]
+    public Dictionary<string, JsonElement>? UnknownFields { get; set; }
 
     public bool HasFailures => Has(Findings.Rejected);
 
