@@ -29,10 +29,9 @@ public class OcppDemoTests
         Dictionary<string, int> Counts(string name) => reliability.GetProperty(name).Deserialize<Dictionary<string, int>>()!;
     }
 
-    // Whether a dropped frame changes the energy depends on the time of day, so the ledger's own tests cover wrong energy.
     [Fact]
     [Trait(Suite.Trait, Suite.Faults)]
-    public async Task Frames_that_the_node_drops_fail_the_demo()
+    public async Task A_checksum_without_some_frames_fails_the_demo()
     {
         using var folder = new TestFolder();
         var report = await DemoReports.RunAsync(folder, 1, "--ocpp", "--stations", "1", "--duration", "1s", "--fault", "drop=100");

@@ -66,7 +66,7 @@ internal enum NodeState
 /// <summary>The registration data of one node.</summary>
 /// <param name="Session">A random id per process, which distinguishes two processes with the same node id.</param>
 /// <param name="Address">The URL at which other nodes reach its API, such as http://10.0.0.1:8000; empty until it is known.</param>
-/// <param name="Roles">Any of router, shard and api.</param>
+/// <param name="Roles">Any of shard and api. A node of 0.10 can also have the role router.</param>
 /// <param name="StartedMs">The start time by the node's own clock, in Unix milliseconds.</param>
 /// <param name="ConfigurationVersion">The version of the cluster configuration that the node runs.</param>
 internal sealed record NodeEntry(

@@ -507,7 +507,7 @@ internal static class CommandRoot
         return skip;
     }
 
-    /// <summary>Creates the option that names a file's encoding when it cannot be detected.</summary>
+    /// <summary>Creates the option that names a file's encoding if it is not UTF-8.</summary>
     internal static Option<string?> EncodingOption() =>
         new("--encoding")
         {

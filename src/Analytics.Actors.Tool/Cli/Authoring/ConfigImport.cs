@@ -21,7 +21,7 @@ internal static class ConfigImport
     /// <summary>
     /// Imports one file. Throws <see cref="BadArgumentsException"/> if the arguments are invalid or a node could not start with the result.
     /// </summary>
-    /// <param name="encoding">The file's encoding as the user specified it, or null to detect it.</param>
+    /// <param name="encoding">The file's encoding as the user specified it, or null for UTF-8.</param>
     /// <param name="environment">The variables that may name the Python interpreter for reading a Python file. Null selects this process's
     /// environment.</param>
     /// <param name="models">The shipped modules to enable.</param>
