@@ -100,7 +100,7 @@ internal sealed class ApiView
             if (watch is null || parse.GetResult(watch) is null)
             {
                 if (await query(node, cancellation).ConfigureAwait(false) is not { } response) return CommandRoot.Failed;
-                await output.WriteLineAsync(AsJson(parse) ? ApiJson.Write(response) : isVerbatim ? show(response) : Fit(show(response)))
+                await output.WriteLineAsync(AsJson(parse) ? ReceivedJson.Write(response) : isVerbatim ? show(response) : Fit(show(response)))
                     .ConfigureAwait(false);
                 return exitCodeOf?.Invoke(response) ?? CommandRoot.Done;
             }
@@ -111,7 +111,7 @@ internal sealed class ApiView
                 while (true)
                 {
                     if (await query(node, cancellation).ConfigureAwait(false) is { } response)
-                        await DrawAsync(output, AsJson(parse) ? ApiJson.Write(response) : Fit(show(response)), AsJson(parse))
+                        await DrawAsync(output, AsJson(parse) ? ReceivedJson.Write(response) : Fit(show(response)), AsJson(parse))
                             .ConfigureAwait(false);
                     await Task.Delay(interval, context.Time, cancellation).ConfigureAwait(false);
                 }

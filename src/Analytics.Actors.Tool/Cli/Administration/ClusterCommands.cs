@@ -167,7 +167,7 @@ internal sealed class ClusterCommands(CliContext context)
                 {
                     var number = clusterEvent.Number;
                     var isOld = after is null && spanMs > 0 && clusterEvent.Time < (view.Now.ToUnixTimeMilliseconds() - spanMs);
-                    if (!isOld) await parse.InvocationConfiguration.Output.WriteLineAsync(view.AsJson(parse) ? ApiJson.Write(clusterEvent)
+                    if (!isOld) await parse.InvocationConfiguration.Output.WriteLineAsync(view.AsJson(parse) ? ReceivedJson.Write(clusterEvent)
                         : view.Fit(Line(clusterEvent)))
                         .ConfigureAwait(false);
                     if (ReferenceEquals(clusterEvent, events[^1])) after = number;

@@ -58,7 +58,7 @@ internal sealed class LogCommand(CliContext context)
                 foreach (var line in isFirst ? wanted.TakeLast(most) : wanted)
                 {
                     known[line.Node] = line.Number;
-                    await parse.InvocationConfiguration.Output.WriteLineAsync(view.AsJson(parse) ? ApiJson.Write(line) : view.Fit(Line(line)))
+                    await parse.InvocationConfiguration.Output.WriteLineAsync(view.AsJson(parse) ? ReceivedJson.Write(line) : view.Fit(Line(line)))
                         .ConfigureAwait(false);
                 }
 

@@ -135,7 +135,7 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
     }
 
     /// <summary>Copies a large response to a stream, and returns that stream. The timeout applies only until the response begins.</summary>
-    public Task<Stream?> DownloadAsync(GetRoute<Stream> route, Stream target, CancellationToken cancellation) => SendAsync(
+    public Task<Stream?> DownloadAsync(GetRoute<Stream> route, Stream target, CancellationToken cancellation) => SendAsync<Stream>(
         () => http.GetAsync(route.Target, HttpCompletionOption.ResponseHeadersRead, cancellation),
         async (content, stop) =>
         {
@@ -162,12 +162,12 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
         },
         ReadAsync<T>, cancellation);
 
-    private static async Task<T> ReadAsync<T>(HttpContent content, CancellationToken cancellation) =>
-        ApiJson.Read<T>(await content.ReadAsStringAsync(cancellation).ConfigureAwait(false));
+    private static async Task<T?> ReadAsync<T>(HttpContent content, CancellationToken cancellation)
+        where T : class => ReceivedJson.Read<T>(await content.ReadAsStringAsync(cancellation).ConfigureAwait(false));
 
     /// <summary>Returns null if the node rejected the request or did not respond. The reason has then been written to standard error.</summary>
     private async Task<T?> SendAsync<T>(
-        Func<Task<HttpResponseMessage>> request, Func<HttpContent, CancellationToken, Task<T>> read, CancellationToken cancellation)
+        Func<Task<HttpResponseMessage>> request, Func<HttpContent, CancellationToken, Task<T?>> read, CancellationToken cancellation)
         where T : class
     {
         HttpStatusCode? status = null;
@@ -182,7 +182,7 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
             if (nowSilent.Length > 0 && nowSilent != reportedUnreachable)
                 await ReportAsync($"No response from {nowSilent}. The affected data comes from the database or is missing.").ConfigureAwait(false);
             reportedUnreachable = nowSilent;
-            if (response.IsSuccessStatusCode) return await read(response.Content, cancellation).ConfigureAwait(false);
+            if (response.IsSuccessStatusCode && await read(response.Content, cancellation).ConfigureAwait(false) is { } received) return received;
             var text = await response.Content.ReadAsStringAsync(cancellation).ConfigureAwait(false);
             var body = JsonNode.Parse(text);
             var why = body is JsonObject ? ApiJson.Read<ErrorView>(text).Error ?? text : text;

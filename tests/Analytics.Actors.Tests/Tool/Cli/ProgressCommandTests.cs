@@ -24,7 +24,7 @@ public sealed class ProgressCommandTests
         var builder = WebApplication.CreateEmptyBuilder(new());
         builder.WebHost.UseKestrelCore().UseUrls("http://127.0.0.1:0");
         await using var node = builder.Build();
-        node.Run(context => context.Response.WriteAsync(context.Request.Path == "/api/v1/cluster" ? """{"shard_count":1}""" : response));
+        node.Run(context => context.Response.WriteAsync(response));
         await node.StartAsync();
 
         var table = await CommandRun.RunAsync(command, "--address", node.Urls.Single());

@@ -233,7 +233,7 @@ internal sealed class DeployCommands
     private async Task<int> FinishAsync(ParseResult parse, DeployedPlanView response, IEnumerable<string> lines, int exitCode)
     {
         await PrintAsync(parse, lines).ConfigureAwait(false);
-        if (view.AsJson(parse)) await parse.InvocationConfiguration.Output.WriteLineAsync(ApiJson.Write(response)).ConfigureAwait(false);
+        if (view.AsJson(parse)) await parse.InvocationConfiguration.Output.WriteLineAsync(ReceivedJson.Write(response)).ConfigureAwait(false);
         return exitCode;
     }
 
