@@ -7,6 +7,7 @@ using Analytics.Actors.Modules.Pool;
 using Analytics.Actors.Modules.Workers;
 using Analytics.Actors.Tests.Core.Pipeline;
 using Analytics.Actors.Tests.Kafka;
+using Analytics.Actors.Tests.Modules.Workers;
 using static Analytics.Actors.Tests.Engine.SmallPipelines;
 
 namespace Analytics.Actors.Tests.Node;
@@ -60,7 +61,7 @@ public class NodeDefects
             return ModuleResult.FromJson("{}"u8.ToArray());
         });
         using var pool = new ModulePool(new Dictionary<string, IModule> { ["m"] = module }, new Dictionary<string, int> { ["default"] = 1 },
-            Workers.PoolMessages.To(message => messages.Add(message)), time: clock);
+            PoolMessages.To(message => messages.Add(message)), time: clock);
         var configuration = PipelineFiles.Valid(OneModule("\"callTimeout\": \"2s\"")).Modules["m"];
         for (var station = 0; station < 40; station++) pool.Begin([Call(configuration, station)]);
         foreach (var station in (string[])["S0", "S1"])

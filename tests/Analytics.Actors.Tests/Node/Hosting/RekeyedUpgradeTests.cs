@@ -1,6 +1,6 @@
 using Analytics.Actors.Tests.Core.Pipeline;
+using Analytics.Actors.Tests.Modules.Workers;
 using Analytics.Actors.Tests.Node.Http;
-using Analytics.Actors.Tests.Node.Workers;
 using Microsoft.Data.Sqlite;
 
 namespace Analytics.Actors.Tests.Node.Hosting;

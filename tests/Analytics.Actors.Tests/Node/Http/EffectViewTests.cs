@@ -1,7 +1,7 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Tests.Core.Pipeline;
-using Analytics.Actors.Tests.Node.Workers;
+using Analytics.Actors.Tests.Modules.Workers;
 using Analytics.Actors.Tests.Tool.Cli;
 
 namespace Analytics.Actors.Tests.Node.Http;

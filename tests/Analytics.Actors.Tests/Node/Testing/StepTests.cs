@@ -2,7 +2,7 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Testing;
 using Analytics.Actors.Node.Tracing;
-using Analytics.Actors.Tests.Node.Workers;
+using Analytics.Actors.Tests.Modules.Workers;
 
 namespace Analytics.Actors.Tests.Node.Testing;
 

@@ -1,5 +1,5 @@
 using Analytics.Actors.Tests.Core.Pipeline;
-using Analytics.Actors.Tests.Node.Workers;
+using Analytics.Actors.Tests.Modules.Workers;
 
 namespace Analytics.Actors.Tests.Tool.Cli;
 

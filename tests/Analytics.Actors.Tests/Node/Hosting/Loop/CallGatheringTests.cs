@@ -5,7 +5,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Modules.Pool;
 using Analytics.Actors.Tests.Core.Pipeline;
 using Analytics.Actors.Tests.Engine;
-using Analytics.Actors.Tests.Node.Workers;
+using Analytics.Actors.Tests.Modules.Workers;
 
 namespace Analytics.Actors.Tests.Node.Hosting.Loop;
 
